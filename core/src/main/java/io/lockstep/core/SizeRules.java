@@ -11,11 +11,6 @@ public class SizeRules {
 
   protected SizeRules() {}
 
-  /** The decisions about files of several pieces. */
-  public SegmentRules segments() {
-    return SegmentRules.PRODUCTION;
-  }
-
   // ---- one sender
 
   /**

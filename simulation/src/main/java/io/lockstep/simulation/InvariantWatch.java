@@ -81,8 +81,6 @@ final class InvariantWatch {
   private ReportWatch reports;
   private SizeWatch sizes;
   private CopyWatch copies;
-  private int reads;
-  private int writes;
 
   InvariantWatch(LockHistory locks) {
     this.locks = locks;
@@ -121,11 +119,6 @@ final class InvariantWatch {
     if (cluster.masters().pinned() > 0) {
       violated("master", "I9 a state is still pinned after the event that read it");
     }
-  }
-
-  /** The number of answers that were checked. */
-  int seen() {
-    return reads + writes;
   }
 
   private void violated(String object, String what) {
@@ -295,7 +288,6 @@ final class InvariantWatch {
 
   /** I4. */
   private void onRead(String host, ObjectContext context) {
-    reads++;
     SetConfig then = configAt(context);
     Member member = then == null ? null : then.memberOn(node(host).id());
     if (then != null && (member == null || member.mode() != MemberMode.RW)) {
@@ -327,7 +319,6 @@ final class InvariantWatch {
 
   /** I1 and I5. */
   private void onWritten(String host, ObjectContext context) {
-    writes++;
     String object = object(context.getInode());
     locks.accepted(host, object, fence(context.getToken()), true, time.nowNs());
     ObjectMarks marks = MarkRows.durable(node(host), context.getSet(), context.getInode());

@@ -3,10 +3,7 @@ package io.lockstep.simulation;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
-import io.lockstep.lockd.lease.LeaseLimits;
-import io.lockstep.lockd.lease.LeaseMutants;
-import io.lockstep.lockd.lease.LeaseRules;
-import io.lockstep.lockd.server.LockdServer;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
@@ -42,7 +39,20 @@ public final class Mutants {
    *     looked for
    */
   record Mutant(
-      String rule, String change, Set<Fault> faults, int from, Supplier<Variants> variants) {}
+      String rule,
+      String change,
+      Set<Fault> faults,
+      int from,
+      Supplier<Variants> variants,
+      Patch patch) {
+    Mutant(String rule, String change, Set<Fault> faults, int from, Supplier<Variants> variants) {
+      this(rule, change, faults, from, variants, null);
+    }
+
+    Mutant(String rule, String change, Set<Fault> faults, int from, Patch patch) {
+      this(rule, change, faults, from, Variants::production, patch);
+    }
+  }
 
   /** A mutant that a test of the class behind the rule notices. Immutable. */
   record ByTest(String rule, String change, String source, String method) {}
@@ -59,7 +69,12 @@ public final class Mutants {
               "a reader is granted beside a writer",
               EnumSet.of(Fault.DELAY),
               1,
-              () -> lockd(LeaseMutants.readerBesideWriter())),
+              Patch.of(
+                  "io.lockstep.lockd.lease.InodeLeases",
+                  "if (held.session == waiter.session)",
+                  """
+                  if (waiter.mode != LeaseMode.EXCLUSIVE) return false;
+                  if (held.session == waiter.session)""")),
           new Mutant(
               "I3",
               "a write is done though one member never got it",
@@ -99,7 +114,10 @@ public final class Mutants {
               "a lease that ended unclean is granted again without seal and settle",
               EnumSet.of(Fault.MOUNT_KILL, Fault.PAUSE, Fault.CUT),
               8,
-              () -> lockd(LeaseMutants.grantsWithoutSettling())),
+              Patch.of(
+                  "io.lockstep.lockd.lease.InodeLeases",
+                  "mode == LeaseMode.EXCLUSIVE && !clean && set != 0",
+                  "false")),
           new Mutant(
               "P1",
               "settling makes members equal without a seal",
@@ -123,7 +141,10 @@ public final class Mutants {
               "lockd grants in the grace period",
               EnumSet.of(Fault.MASTER_KILL),
               1,
-              () -> lockd(LeaseMutants.grantsInGrace())),
+              Patch.of(
+                  "io.lockstep.lockd.lease.LeaseTable",
+                  "setGranting(next == TermPhase.SERVING)",
+                  "setGranting(true)")),
           new Mutant(
               "P6",
               "each lockd begins with the same term",
@@ -393,12 +414,6 @@ public final class Mutants {
 
   private static boolean is(Request request, BodyCase kind) {
     return request.getBodyCase() == kind;
-  }
-
-  private static Variants lockd(LeaseRules rules) {
-    return Variants.production()
-        .withLockd(
-            (agent, times) -> new LockdServer(agent, times, LeaseLimits.of(times), () -> rules));
   }
 
   private static Reply withTermOne(Reply reply) {

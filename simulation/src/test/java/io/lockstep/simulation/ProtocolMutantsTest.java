@@ -6,6 +6,7 @@ import io.lockstep.simulation.Mutants.ByTest;
 import io.lockstep.simulation.Mutants.Mutant;
 import io.lockstep.simulation.cluster.Variants;
 import java.io.IOException;
+import java.io.Serializable;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -31,7 +32,7 @@ class ProtocolMutantsTest {
   /** Enough for a mutant that the very first seed notices. */
   private static final int FEW_OPERATIONS = 100;
 
-  private record Run(int seed, int operations, Set<Fault> faults) {}
+  private record Run(int seed, int operations, Set<Fault> faults) implements Serializable {}
 
   /** Several mutants share a run of production. */
   private final Map<Run, Boolean> productionPasses = new HashMap<>();
@@ -62,9 +63,11 @@ class ProtocolMutantsTest {
   private int seedsUntilNoticed(Mutant mutant) {
     for (int seed = mutant.from(); seed < mutant.from() + SEEDS_MAX; seed++) {
       Run run = new Run(seed, seed == 1 ? FEW_OPERATIONS : OPERATIONS, mutant.faults());
-      boolean noticed =
-          problems(run, mutant.variants().get()).stream()
-              .anyMatch(problem -> !problem.startsWith("mark left"));
+      List<String> found =
+          mutant.patch() == null
+              ? problems(run, mutant.variants().get())
+              : mutant.patch().call(() -> problems(run, Variants.production()));
+      boolean noticed = found.stream().anyMatch(problem -> !problem.startsWith("mark left"));
       if (noticed
           && productionPasses.computeIfAbsent(
               run, same -> problems(run, Variants.production()).isEmpty())) {

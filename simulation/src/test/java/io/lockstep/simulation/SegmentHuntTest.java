@@ -29,7 +29,7 @@ class SegmentHuntTest {
         System.out.println(mutant + ": seed " + seed);
         // HuntTest has run the others.
         if (!HuntTest.fixedSeeds().contains(seed)) {
-          passes(seed, Variants.production());
+          passes(seed);
         }
         return;
       }
@@ -63,7 +63,7 @@ class SegmentHuntTest {
     for (int i = 0; i < seeds.length; i++) {
       if (finds(seeds[i], mutant)) {
         System.out.println(mutant + ": seed " + seeds[i] + ", " + (i + 1) + " tried");
-        passes(seeds[i], Variants.production());
+        passes(seeds[i]);
         return;
       }
     }
@@ -72,7 +72,7 @@ class SegmentHuntTest {
 
   @Test
   void seedWithLargeFilesPasses() {
-    passes(largeSeeds(1_000_008).findFirst().orElseThrow(), Variants.production());
+    passes(largeSeeds(1_000_008).findFirst().orElseThrow());
   }
 
   private static LongStream largeSeeds(long first) {
@@ -82,15 +82,20 @@ class SegmentHuntTest {
 
   private static boolean finds(long seed, SegmentMutant mutant) throws Exception {
     try {
-      mutant.run(() -> passes(seed, mutant.variants()));
+      mutant.run(() -> passes(seed));
       return false;
     } catch (AssertionError caught) {
       return true;
     }
   }
 
-  private static void passes(long seed, Variants variants) {
-    assertThat(Recipe.of(seed).simulation(variants).endingEarly().run(note -> {}).problems())
+  private static void passes(long seed) {
+    assertThat(
+            Recipe.of(seed)
+                .simulation(Variants.production())
+                .endingEarly()
+                .run(note -> {})
+                .problems())
         .as("seed %d", seed)
         .isEmpty();
   }

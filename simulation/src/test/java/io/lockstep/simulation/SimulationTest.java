@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ChildJvm;
-import io.lockstep.fs.names.NameCacheRules;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.time.LocalDate;
@@ -126,18 +126,16 @@ class SimulationTest {
 
   @Test
   void scansNoticeAListingThatLends() {
-    NameCacheRules mutant =
-        new NameCacheRules() {
-          @Override
-          public boolean listingLends() {
-            return true;
-          }
-        };
+    Patch mutant =
+        Patch.of(
+            "io.lockstep.fs.kernel.KernelCaches",
+            "timeouts.ofListing()",
+            "timeouts.ofStat(node(inode), found)");
     long seed =
         LongStream.rangeClosed(2, 20)
             .filter(
                 each ->
-                    scan(each, Variants.production().withLoans(mutant)).problems().stream()
+                    mutant.call(() -> scan(each, Variants.production()).problems()).stream()
                         .anyMatch(problem -> problem.startsWith("pipe")))
             .findFirst()
             .orElseThrow();

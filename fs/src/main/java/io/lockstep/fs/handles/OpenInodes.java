@@ -284,10 +284,6 @@ public final class OpenInodes {
    * @deprecated call that method when the file's lease ends
    */
   @Deprecated
-  public void leaveLater(long inode) {
-    leave(inode);
-  }
-
   @GuardedBy("lock")
   private void becomeDue(long inode, Entry entry) {
     entry.state = State.DUE;

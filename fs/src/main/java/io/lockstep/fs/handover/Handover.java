@@ -94,11 +94,11 @@ public final class Handover implements AutoCloseable {
     if (!Takeover.hasEnded(memory.server().get())) {
       beforeUpgrade.run();
     }
-    Takeover.awaitTurn(memory, HandoverRules.PRODUCTION);
+    Takeover.awaitTurn(memory);
     EntryLog log = new EntryLog(memory.log());
     Device device = new Device(descriptors.device);
     try {
-      Takeover.Left left = new Takeover(memory, log, device, HandoverRules.PRODUCTION).run();
+      Takeover.Left left = new Takeover(memory, log, device).run();
       return new Handover(memory, log, left, device, keeper);
     } catch (Device.Unmounted e) {
       keeper.process().destroy();

@@ -15,16 +15,14 @@ import java.nio.ByteBuffer;
  */
 final class Once {
   private final RequestSlot slot;
-  private final HandoverRules rules;
 
   /** Whether the noted change is of an earlier process. */
   private boolean inherited;
 
   private Runnable closeSequence = () -> {};
 
-  Once(RequestSlot slot, HandoverRules rules) {
+  Once(RequestSlot slot) {
     this.slot = slot;
-    this.rules = rules;
   }
 
   /**
@@ -56,7 +54,7 @@ final class Once {
                 .clearFileLeaseMode()
                 .build()
                 .toByteArray());
-    boolean repeated = inherited && rules.keepsSequence(slot.checksum.get() == checksum);
+    boolean repeated = inherited && slot.checksum.get() == checksum;
     inherited = false;
     if (!repeated) {
       note(master, checksum);
@@ -99,8 +97,7 @@ final class Once {
     if (slot.appendEnd.get() != 0) {
       ByteBuffer found = ByteBuffer.allocate(length);
       int count = file.content().read(slot.appendEnd.get() - length, found);
-      if (count > 0
-          && rules.hasAppended(found.slice(0, count).equals(bytes.slice().limit(count)))) {
+      if (count > 0 && found.slice(0, count).equals(bytes.slice().limit(count))) {
         if (count < length) {
           throw new Outcome(ErrorCode.IO_ERROR, "the end of an append was lost");
         }

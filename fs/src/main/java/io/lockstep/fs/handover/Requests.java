@@ -161,7 +161,7 @@ final class Requests implements Journal {
 
     Turn(RequestSlot slot, boolean inherited) {
       this.slot = slot;
-      this.once = new Once(slot, HandoverRules.PRODUCTION);
+      this.once = new Once(slot);
       this.inherited = inherited;
     }
 

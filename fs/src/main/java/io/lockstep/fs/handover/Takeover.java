@@ -47,7 +47,6 @@ final class Takeover {
   private final StateMemory memory;
   private final EntryLog log;
   private final KernelLink device;
-  private final HandoverRules rules;
   private final List<RequestSlot> full = new ArrayList<>();
   private final Deque<RequestSlot> empty = new ArrayDeque<>();
 
@@ -64,24 +63,21 @@ final class Takeover {
     static final Left NOTHING = new Left(List.of(), List.of(), ByteString.EMPTY, Set.of());
   }
 
-  Takeover(StateMemory memory, EntryLog log, KernelLink device, HandoverRules rules) {
+  Takeover(StateMemory memory, EntryLog log, KernelLink device) {
     this.memory = memory;
     this.log = log;
     this.device = device;
-    this.rules = rules;
   }
 
   /**
    * Asks the predecessor to end, if it lives, and waits until it cannot touch the state memory any
    * more.
    */
-  static void awaitTurn(StateMemory memory, HandoverRules rules) throws IOException {
+  static void awaitTurn(StateMemory memory) throws IOException {
     long pid = ProcessHandle.current().pid();
     long server = memory.server().get();
     memory.successor().set(pid);
-    for (long startNs = System.nanoTime();
-        rules.waitsForPredecessor() && !hasEnded(server);
-        LockSupport.parkNanos(POLL_NS)) {
+    for (long startNs = System.nanoTime(); !hasEnded(server); LockSupport.parkNanos(POLL_NS)) {
       if (memory.successor().get() != pid || System.nanoTime() - startNs > END_NS) {
         throw new IOException(
             "process "
@@ -123,14 +119,14 @@ final class Takeover {
       KernelRequest request = KernelRequest.of(entry.getRequest());
       if (request.opcode() == KernelRequest.INIT) {
         init = entry.getRequest();
-      } else if (rules.servesAgain(device.isAwaited(request))) {
+      } else if (device.isAwaited(request)) {
         deferred.put(request.unique(), entry.getRequest());
       } else {
         log.remove(entry);
       }
     }
     findRequests(deferred.keySet());
-    Set<Long> undropped = rules.dropsPages() ? dropPages() : Set.of();
+    Set<Long> undropped = dropPages();
     // Asking once more brings back the interrupts that were received meanwhile.
     deferred.values().forEach(request -> device.isAwaited(KernelRequest.of(request)));
     full.forEach(slot -> device.isAwaited(slot.request));
@@ -147,7 +143,7 @@ final class Takeover {
       RequestSlot slot = memory.slot(index);
       if (slot.isEmpty()
           || deferred.contains(slot.request.unique())
-          || !rules.servesAgain(device.isAwaited(slot.request))) {
+          || !device.isAwaited(slot.request)) {
         vacate(slot);
         continue;
       }
@@ -229,7 +225,6 @@ final class Takeover {
 
   private List<Range> ranges(long node, int opcode) {
     return full.stream()
-        .filter(slot -> rules.sparesWaitingPages())
         .map(slot -> slot.request)
         .filter(
             request -> request.node() == node && request.opcode() == opcode && request.usesPages())

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.fs.snapshots.ShownInodes;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
@@ -77,17 +76,6 @@ public final class KernelCaches {
       double looseSeconds,
       BooleanSupplier mountsBelow,
       LongPredicate known) {
-    this(vfs, kernel, looseSeconds, mountsBelow, known, NameCacheRules.PRODUCTION);
-  }
-
-  /** The same, with the rules of a test. */
-  public KernelCaches(
-      Vfs vfs,
-      KernelCache kernel,
-      double looseSeconds,
-      BooleanSupplier mountsBelow,
-      LongPredicate known,
-      NameCacheRules rules) {
     this.vfs = vfs;
     this.kernel = kernel;
     this.looseSeconds = looseSeconds;
@@ -102,7 +90,7 @@ public final class KernelCaches {
     this.moved = new MovedDirectories(PLACES_MAX, mountsBelow);
     this.owners = KernelOwners.of(vfs, kernel, nodes, known);
     this.acls = new KernelAcls(owners::dropAttributes);
-    this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds, rules);
+    this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds);
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
     vfs.locks().onLost(inode -> kernel.drop(node(inode)));
@@ -288,7 +276,7 @@ public final class KernelCaches {
     if (needsLookup && !vfs.options().isSnapshot()) {
       return null;
     }
-    double seconds = timeouts.ofListing(node(inode), found);
+    double seconds = timeouts.ofListing();
     return answer(node(inode), found, seconds, seconds);
   }
 
@@ -358,14 +346,10 @@ public final class KernelCaches {
 
   // ---- files
 
-  /** Creates and opens a file. The name is null for O_TMPFILE. */
-  public NewFile create(
-      Caller caller, long parent, @Nullable ByteString name, int permissions, OpenMode mode)
-      throws Outcome {
-    return create(caller, parent, name, permissions, mode, existing -> false);
-  }
-
-  /** The same; see {@link Files#create(Caller, long, ByteString, int, OpenMode, Predicate)}. */
+  /**
+   * Creates and opens a file. The name is null for O_TMPFILE. See {@link Files#create(Caller, long,
+   * ByteString, int, OpenMode, Predicate)}.
+   */
   public NewFile create(
       Caller caller,
       long parent,
@@ -382,10 +366,6 @@ public final class KernelCaches {
   }
 
   /** Returns the handle. With {@code dropPrivileges}, the file first loses setuid and setgid. */
-  public long open(Caller caller, long node, OpenMode mode, boolean dropPrivileges) throws Outcome {
-    return open(0, caller, node, mode, dropPrivileges);
-  }
-
   long open(int thread, Caller caller, long node, OpenMode mode, boolean dropPrivileges)
       throws Outcome {
     if (dropPrivileges) {
@@ -433,11 +413,6 @@ public final class KernelCaches {
     };
   }
 
-  /** The same for a read of an unknown thread. */
-  public Runnable beforeRead(long node, long handle, Range bytes, boolean direct) throws Outcome {
-    return beforeRead(0, node, handle, bytes, direct);
-  }
-
   /**
    * Returns the number of bytes: fewer than fit into {@code target} only at the end of the file.
    *
@@ -459,12 +434,9 @@ public final class KernelCaches {
     return count;
   }
 
-  /** Stores the bytes of a write, and then answers it. */
-  public void write(Write write, Write.Store store, Runnable answer) throws Outcome {
-    write(write, null, store, answer);
-  }
-
   /**
+   * Stores the bytes of a write, and then answers it.
+   *
    * @param content what {@code store} will write; it may be corrected first
    */
   void write(Write write, @Nullable ByteBuffer content, Write.Store store, Runnable answer)

@@ -53,16 +53,10 @@ public final class KernelWrites {
   }
 
   /**
-   * Opens a file, and returns the handle.
+   * Opens a file for this thread of a program, and returns the handle.
    *
    * @param lost gives the bits that the file loses if it is truncated; null = the caller keeps them
    */
-  public long open(long node, OpenMode mode, @Nullable ToIntFunction<Attributes> lost)
-      throws Outcome {
-    return open(0, node, mode, lost);
-  }
-
-  /** The same for this thread of a program. */
   public long open(int thread, long node, OpenMode mode, @Nullable ToIntFunction<Attributes> lost)
       throws Outcome {
     if (lost == null || !mode.truncate()) {

@@ -1,7 +1,6 @@
 package io.lockstep.fs.kernel;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import java.util.function.LongPredicate;
@@ -35,7 +34,6 @@ final class Timeouts {
   private final KernelAcls acls;
   private final LongPredicate known;
   private final double looseSeconds;
-  private final NameCacheRules rules;
 
   /**
    * @param known whether the kernel has a node
@@ -47,15 +45,13 @@ final class Timeouts {
       MovedDirectories moved,
       KernelAcls acls,
       LongPredicate known,
-      double looseSeconds,
-      NameCacheRules rules) {
+      double looseSeconds) {
     this.vfs = vfs;
     this.nodes = nodes;
     this.moved = moved;
     this.acls = acls;
     this.known = known;
     this.looseSeconds = looseSeconds;
-    this.rules = rules;
   }
 
   double ofStat(long node, Attributes shown) {
@@ -80,12 +76,12 @@ final class Timeouts {
       return new Entry(nameNs / 1e9, 0);
     }
     double seconds = ofStat(node, shown);
-    return new Entry(0, seconds > 0 && (known.test(node) || rules.lendsNewInodes()) ? seconds : 0);
+    return new Entry(0, seconds > 0 && known.test(node) ? seconds : 0);
   }
 
-  /** For both the name and the attributes of an entry. */
-  double ofListing(long node, Attributes shown) {
-    return rules.listingLends() ? ofStat(node, shown) : looseSeconds;
+  /** For both the name and the attributes of an entry. A listing lends neither. */
+  double ofListing() {
+    return looseSeconds;
   }
 
   /** A notice does not reach an alias, and all questions about a watched node must arrive. */

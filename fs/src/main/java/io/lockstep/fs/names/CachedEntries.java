@@ -37,8 +37,6 @@ public final class CachedEntries {
   /** One in so many entries keeps its attributes, even while names are evicted. */
   private static final int DESCRIBED_SHARE = 8;
 
-  private final NameCacheRules rules;
-
   /** Entries whose attributes may be cached. */
   private final Map<ByteString, Long> described = new LinkedHashMap<>();
 
@@ -55,10 +53,6 @@ public final class CachedEntries {
   private int slots;
   private int aclBytesMax;
   private long sizeBytes = EMPTY_BYTES;
-
-  CachedEntries(NameCacheRules rules) {
-    this.rules = rules;
-  }
 
   int count() {
     return described.size() + bare.size();
@@ -102,7 +96,7 @@ public final class CachedEntries {
 
   /** Each entry of the directory was stored since {@link #evictedNames} had this value. */
   void onAllStored(long evictedBefore) {
-    complete |= evictedNames == evictedBefore || !rules.evictionVoidsListing();
+    complete |= evictedNames == evictedBefore;
   }
 
   /** Stores an entry as the newest. Returns the inode whose attributes belonged to it, or null. */
@@ -133,7 +127,8 @@ public final class CachedEntries {
     Map.Entry<ByteString, Long> oldest = bare.entrySet().iterator().next();
     if (oldest.getValue() != ABSENT) {
       evictedNames++;
-      complete &= !rules.evictedNameIsUnknown();
+      // An evicted name is unknown, not absent.
+      complete = false;
     }
     return remove(oldest.getKey());
   }

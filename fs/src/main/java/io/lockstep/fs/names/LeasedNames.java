@@ -125,7 +125,6 @@ public final class LeasedNames {
   private static final int OTHERS_SHARE = 16;
 
   private final long sizeBytesMax;
-  private final NameCacheRules rules;
   private final LinkedHashMap<Long, Directory> directories = new LinkedHashMap<>(16, 0.75f, true);
   private final Map<Long, FileNote> files = new HashMap<>();
 
@@ -149,9 +148,8 @@ public final class LeasedNames {
    * @param sizeBytesMax of heap
    * @param lent is told of all attributes that are forgotten or replaced
    */
-  LeasedNames(long sizeBytesMax, LentAttributes lent, NameCacheRules rules) {
+  LeasedNames(long sizeBytesMax, LentAttributes lent) {
     this.sizeBytesMax = sizeBytesMax;
-    this.rules = rules;
     this.lent = lent;
   }
 
@@ -302,7 +300,7 @@ public final class LeasedNames {
   Directory lease(long inode, long lease) {
     Directory directory = directories.get(inode);
     if (directory == null) {
-      directory = new Directory(inode, new CachedEntries(rules));
+      directory = new Directory(inode, new CachedEntries());
       directories.put(inode, directory);
       sizeBytes += directory.entries.sizeBytes();
     }
@@ -444,7 +442,7 @@ public final class LeasedNames {
     directory.entries.describedInodes().forEach(inode -> forgetChild(directory, inode));
     sizeBytes -= directory.entries.sizeBytes();
     // Open listings still refer to the directory, and must not keep its entries on the heap.
-    directory.entries = new CachedEntries(rules);
+    directory.entries = new CachedEntries();
     directory.ownListing = null;
     directory.order = null;
     directory.listing = null;
@@ -525,7 +523,7 @@ public final class LeasedNames {
   }
 
   void clear() {
-    directories.values().forEach(each -> each.entries = new CachedEntries(rules));
+    directories.values().forEach(each -> each.entries = new CachedEntries());
     directories.clear();
     files.clear();
     lent.onAllForgotten();

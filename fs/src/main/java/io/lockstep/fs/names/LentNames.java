@@ -66,7 +66,6 @@ public final class LentNames {
   /** A rename of this mount, with what the kernel has before and after it. */
   public record Move(Place from, Place to, List<Kept> before, List<Kept> after) {}
 
-  private final NameCacheRules rules;
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
@@ -86,8 +85,7 @@ public final class LentNames {
   @GuardedBy("lock")
   private long sweptNs;
 
-  public LentNames(NameCacheRules rules, long nowNs) {
-    this.rules = rules;
+  public LentNames(long nowNs) {
     this.sweptNs = nowNs;
   }
 
@@ -102,8 +100,7 @@ public final class LentNames {
           || in(name.place.parent).size() >= LOANS_PER_DIRECTORY_MAX) {
         return false;
       }
-      long wakingNs = rules.countsFromNextQuestion() ? WAKING_NS : 0;
-      Kept kept = new Kept(name, new Loan(nowNs + wakingNs + LENT_NS + TICKS_NS));
+      Kept kept = new Kept(name, new Loan(nowNs + WAKING_NS + LENT_NS + TICKS_NS));
       add(kept);
       waking.put(thread, kept);
       return true;
@@ -172,7 +169,7 @@ public final class LentNames {
     lock.lock();
     try {
       for (Kept late : waking.values()) {
-        if (late.name.inode == found.inode && rules.loanMovesWithItsName()) {
+        if (late.name.inode == found.inode) {
           Kept moved = new Kept(found, late.loan);
           remove(moved);
           add(moved);
@@ -220,7 +217,7 @@ public final class LentNames {
       List<Kept> after = new ArrayList<>();
       for (Kept kept : before) {
         boolean source = kept.name.place.equals(from);
-        if ((source || exchange) && rules.loanMovesWithItsName()) {
+        if (source || exchange) {
           after.add(new Kept(new Name(source ? to : from, kept.name.inode), kept.loan));
         }
       }

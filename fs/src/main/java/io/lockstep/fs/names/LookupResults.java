@@ -32,15 +32,13 @@ final class LookupResults {
 
   private final LeasedNames names;
   private final LocalMutations changes;
-  private final NameCacheRules rules;
 
   /** Answers to questions that began up to this moment are not kept. */
   private long voidUpTo;
 
-  LookupResults(LeasedNames names, LocalMutations changes, NameCacheRules rules) {
+  LookupResults(LeasedNames names, LocalMutations changes) {
     this.names = names;
     this.changes = changes;
-    this.rules = rules;
   }
 
   PendingLookup askAttributes(long inode, boolean propose) {
@@ -179,7 +177,8 @@ final class LookupResults {
       Directory known = names.directory(inode);
       return known == ask.held ? known : null;
     }
-    if (!granted || rules.isRecalled(lease, names.recalled(inode))) {
+    // A recall may overtake the answer that grants its lease.
+    if (!granted || lease <= names.recalled(inode)) {
       return null;
     }
     return names.lease(inode, lease);
@@ -215,7 +214,8 @@ final class LookupResults {
       // The order of that change and of this mount's own is unknown.
       return false;
     }
-    if (changes.isAnyAsked() && rules.noticeOutdatesAnswers()) {
+    if (changes.isAnyAsked()) {
+      // The notice also counts for the answers that it has overtaken.
       changes.notice(inode);
       changed.getFilesList().forEach(changes::touch);
     }

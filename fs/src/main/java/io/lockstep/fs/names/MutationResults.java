@@ -20,14 +20,11 @@ final class MutationResults {
   private final LeasedNames names;
   private final LocalMutations changes;
   private final LookupResults lookups;
-  private final NameCacheRules rules;
 
-  MutationResults(
-      LeasedNames names, LocalMutations changes, LookupResults lookups, NameCacheRules rules) {
+  MutationResults(LeasedNames names, LocalMutations changes, LookupResults lookups) {
     this.names = names;
     this.changes = changes;
     this.lookups = lookups;
-    this.rules = rules;
   }
 
   PendingMutation change(boolean make, long... inodes) {
@@ -144,7 +141,7 @@ final class MutationResults {
   private void dropOwnListings(long... inodes) {
     for (long inode : inodes) {
       Directory directory = names.directory(inode);
-      if (directory != null && rules.renameEndsOwnListing()) {
+      if (directory != null) {
         directory.ownListing = null;
       }
     }
@@ -225,7 +222,7 @@ final class MutationResults {
           names.forget(inode);
           return null;
         }
-        if (known != null && rules.changeEndsListing()) {
+        if (known != null) {
           known.listing = null;
         }
         return known;

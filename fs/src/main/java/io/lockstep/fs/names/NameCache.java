@@ -39,7 +39,6 @@ public final class NameCache {
   /** The answer for a name. {@code attributes} null = there is no such name. */
   public record Found(@Nullable Attributes attributes) {}
 
-  private final NameCacheRules rules;
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
@@ -61,18 +60,9 @@ public final class NameCache {
    * @param sizeBytesMax of heap, for all directories together
    */
   public NameCache(long sizeBytesMax) {
-    this(sizeBytesMax, NameCacheRules.PRODUCTION);
-  }
-
-  public NameCache(long sizeBytesMax, NameCacheRules rules) {
-    this.names = new LeasedNames(sizeBytesMax, lent, rules);
-    this.lookups = new LookupResults(names, changes, rules);
-    this.mutations = new MutationResults(names, changes, lookups, rules);
-    this.rules = rules;
-  }
-
-  public NameCacheRules rules() {
-    return rules;
+    this.names = new LeasedNames(sizeBytesMax, lent);
+    this.lookups = new LookupResults(names, changes);
+    this.mutations = new MutationResults(names, changes, lookups);
   }
 
   // ---- answers
@@ -260,10 +250,8 @@ public final class NameCache {
     Map<Long, Long> outdated;
     lock.lock();
     try {
+      // They stay outdated until they are dropped, so that a recall meanwhile tells the kernel too.
       outdated = lent.outdated();
-      if (!rules.staysOutdatedUntilDropped()) {
-        lent.onDropped(outdated);
-      }
     } finally {
       lock.unlock();
     }

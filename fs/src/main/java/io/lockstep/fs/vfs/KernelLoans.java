@@ -3,7 +3,6 @@ package io.lockstep.fs.vfs;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.names.LentNames;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import java.util.concurrent.TimeUnit;
@@ -19,7 +18,6 @@ public final class KernelLoans {
   private final Names names;
   private final Lookups lookups;
   private final Threads threads;
-  private final NameCacheRules rules;
   private final LentNames lent;
 
   /** Not with a successor, which would not know what this process has lent (P17). */
@@ -30,8 +28,7 @@ public final class KernelLoans {
     this.lookups = lookups;
     this.threads = threads;
     this.lends = lends;
-    this.rules = names.cache().rules();
-    this.lent = new LentNames(rules, nowNs());
+    this.lent = new LentNames(nowNs());
   }
 
   private long nowNs() {
@@ -51,9 +48,7 @@ public final class KernelLoans {
    */
   public long lend(Attributes shown) {
     long lentNs = lends ? lookups.inodes().lend(shown) : 0;
-    return lentNs > 0 && (!rules.attributesGuardNames() || areCached(shown.getInode()))
-        ? lentNs
-        : 0;
+    return lentNs > 0 && areCached(shown.getInode()) ? lentNs : 0;
   }
 
   /** Whether attributes with another access control list may have been lent since this query. */
@@ -108,7 +103,7 @@ public final class KernelLoans {
    */
   public void awaitRightNames(long directory) {
     for (LentNames.Name name : lent.in(directory, nowNs())) {
-      while (rules.waitsForWrongNames() && !isCached(name) && isLent(name) && !isRight(name)) {
+      while (!isCached(name) && isLent(name) && !isRight(name)) {
         threads.pause(PAUSE_NS);
       }
     }

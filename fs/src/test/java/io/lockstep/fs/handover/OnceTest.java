@@ -9,6 +9,7 @@ import io.lockstep.core.AgentThread;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.MemoryVfs;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.OpenMode;
@@ -29,7 +30,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Each new {@link Once} on the one slot stands for another process. */
 class OnceTest {
   private final RequestSlot slot = new RequestSlot(0, ByteBuffer.allocateDirect(RequestSlot.BYTES));
-  private HandoverRules rules = HandoverRules.PRODUCTION;
 
   private static ByteBuffer bytes(String text) {
     return StandardCharsets.UTF_8.encode(text);
@@ -50,10 +50,10 @@ class OnceTest {
               .handle();
       OpenFile file = vfs.files().get(handle);
       slot.clear();
-      assertThat(new Once(slot, rules).wasAppended(file, bytes("mine"))).isFalse();
+      assertThat(new Once(slot).wasAppended(file, bytes("mine"))).isFalse();
       file.descriptor().appendsAt(2);
       vfs.files().write(handle, 0, bytes(content), false);
-      return new Once(slot, rules).wasAppended(file, bytes("mine"));
+      return new Once(slot).wasAppended(file, bytes("mine"));
     }
   }
 
@@ -83,7 +83,7 @@ class OnceTest {
   }
 
   private Request send(MasterClient master, Request change) throws Outcome {
-    Once once = new Once(slot, rules);
+    Once once = new Once(slot);
     once.inherit(master);
     return once.number(master, change);
   }
@@ -100,28 +100,18 @@ class OnceTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void mutantThatDoesNotCompareTheBytesOfAnAppendIsCaught(boolean always) {
-    rules =
-        new HandoverRules() {
-          @Override
-          boolean hasAppended(boolean bytesMatch) {
-            return always;
-          }
-        };
-    assertThatThrownBy(this::appendIsRepeatedOnlyIfNoneOfItArrived)
-        .isInstanceOf(AssertionError.class);
+    Patch.of(
+            Once.class,
+            "found.slice(0, count).equals(bytes.slice().limit(count))",
+            String.valueOf(always))
+        .assertCaughtBy(() -> new OnceTest().appendIsRepeatedOnlyIfNoneOfItArrived());
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void mutantThatDoesNotCompareChangesIsCaught(boolean always) {
-    rules =
-        new HandoverRules() {
-          @Override
-          boolean keepsSequence(boolean sameChange) {
-            return always;
-          }
-        };
-    assertThatThrownBy(this::onlyTheSameChangeGetsTheSameNumber).isInstanceOf(AssertionError.class);
+    Patch.of(Once.class, "slot.checksum.get() == checksum", String.valueOf(always))
+        .assertCaughtBy(() -> new OnceTest().onlyTheSameChangeGetsTheSameNumber());
   }
 
   @Test

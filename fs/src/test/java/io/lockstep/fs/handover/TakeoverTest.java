@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Range;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.fuse.KernelRequest;
 import io.lockstep.wire.message.KeptEntry;
 import io.lockstep.wire.message.KeptHandle;
@@ -28,7 +29,6 @@ class TakeoverTest {
   private final StateMemory memory = StateMemory.create();
   private final EntryLog log = new EntryLog(memory.log());
   private final ModelKernel kernel = new ModelKernel();
-  private HandoverRules rules = HandoverRules.PRODUCTION;
 
   TakeoverTest() throws IOException {}
 
@@ -81,16 +81,7 @@ class TakeoverTest {
   }
 
   private Takeover.Left takeOver() throws IOException {
-    return new Takeover(memory, log, kernel, rules).run();
-  }
-
-  private void assertCaught(HandoverRules mutant, Scenario scenario) {
-    rules = mutant;
-    assertThatThrownBy(scenario::run).isInstanceOf(AssertionError.class);
-  }
-
-  private interface Scenario {
-    void run() throws Exception;
+    return new Takeover(memory, log, kernel).run();
   }
 
   @Test
@@ -101,7 +92,7 @@ class TakeoverTest {
       FutureTask<Void> turn =
           new FutureTask<>(
               () -> {
-                Takeover.awaitTurn(memory, rules);
+                Takeover.awaitTurn(memory);
                 return null;
               });
       new Thread(turn).start();
@@ -114,7 +105,7 @@ class TakeoverTest {
     } finally {
       predecessor.destroyForcibly().waitFor();
     }
-    Takeover.awaitTurn(memory, rules);
+    Takeover.awaitTurn(memory);
     assertThat(memory.server().get()).isEqualTo(ProcessHandle.current().pid());
   }
 
@@ -143,50 +134,28 @@ class TakeoverTest {
 
   @Test
   void mutantThatDoesNotWaitForItsPredecessorIsCaught() {
-    assertCaught(
-        new HandoverRules() {
-          @Override
-          boolean waitsForPredecessor() {
-            return false;
-          }
-        },
-        this::turnComesWhenThePredecessorHasEnded);
+    Patch.of(Takeover.class, "!hasEnded(server);", "false && !hasEnded(server);")
+        .assertCaughtBy(() -> new TakeoverTest().turnComesWhenThePredecessorHasEnded());
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void mutantThatDoesNotAskTheKernelIsCaught(boolean always) {
-    assertCaught(
-        new HandoverRules() {
-          @Override
-          boolean servesAgain(boolean awaited) {
-            return always;
-          }
-        },
-        this::onlyAwaitedRequestsAreServedAgain);
+    Patch.of(Takeover.class, "!device.isAwaited(slot.request)", String.valueOf(!always))
+        .assertCaughtBy(() -> new TakeoverTest().onlyAwaitedRequestsAreServedAgain());
   }
 
   @Test
   void mutantThatKeepsPagesIsCaught() {
-    assertCaught(
-        new HandoverRules() {
-          @Override
-          boolean dropsPages() {
-            return false;
-          }
-        },
-        this::pagesOfOpenFilesAreDroppedExceptThoseOfWaitingRequests);
+    Patch.of(Takeover.class, "= dropPages();", "= Set.of();")
+        .assertCaughtBy(
+            () -> new TakeoverTest().pagesOfOpenFilesAreDroppedExceptThoseOfWaitingRequests());
   }
 
   @Test
   void mutantThatDropsLockedPagesIsCaught() {
-    assertCaught(
-        new HandoverRules() {
-          @Override
-          boolean sparesWaitingPages() {
-            return false;
-          }
-        },
-        this::pagesOfOpenFilesAreDroppedExceptThoseOfWaitingRequests);
+    Patch.of(Takeover.class, "request.opcode() == opcode && request.usesPages()", "false")
+        .assertCaughtBy(
+            () -> new TakeoverTest().pagesOfOpenFilesAreDroppedExceptThoseOfWaitingRequests());
   }
 }

@@ -70,14 +70,20 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
     caches = new KernelCaches(vfs, notices, 0, () -> false, any -> true);
     notices.start();
     KernelCaches.NewFile file =
-        caches.create(ROOT, Nodes.ROOT, ByteString.copyFromUtf8("f"), 0644, OpenMode.READ_WRITE);
+        caches.create(
+            ROOT,
+            Nodes.ROOT,
+            ByteString.copyFromUtf8("f"),
+            0644,
+            OpenMode.READ_WRITE,
+            existing -> false);
     node = file.answer().node();
     plain = file.handle();
   }
 
   long open(OpenMode mode) throws Outcome {
     page = null;
-    return caches.open(ROOT, node, mode, false);
+    return caches.open(0, ROOT, node, mode, false);
   }
 
   void grow(long to) throws Outcome {
@@ -113,6 +119,7 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
     Range bytes = new Range(from, from + text.length());
     caches.write(
         new Write(0, node, handle, bytes, Route.DIRECT, offset == Files.APPEND),
+        null,
         () -> {
           long at =
               vfs.files().write(handle, offset, StandardCharsets.US_ASCII.encode(text), false);
@@ -132,6 +139,7 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
     meanwhile.run();
     caches.write(
         new Write(thread, node, plain, new Range(0, text.length()), Route.PAGES, false),
+        null,
         () -> vfs.files().write(plain, 0, StandardCharsets.US_ASCII.encode(text), false),
         () -> {});
   }
@@ -159,7 +167,9 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
       ByteBuffer bytes = ByteBuffer.wrap(copy, 0, (int) Math.min(size, PAGE));
       copy = null;
       Write write = new Write(0, node, plain, new Range(0, bytes.limit()), Route.MAPPING, false);
-      run(() -> caches.write(write, () -> vfs.files().write(plain, 0, bytes, false), () -> {}));
+      run(
+          () ->
+              caches.write(write, null, () -> vfs.files().write(plain, 0, bytes, false), () -> {}));
     }
   }
 

@@ -214,7 +214,7 @@ class OldKernelTest {
   private void waitsForEarlierRead(long watchedMs) throws Exception {
     kernel.writesBackItself = true;
     Runnable ended =
-        kernel.caches.beforeRead(kernel.node, kernel.plain, new Range(0, OldKernel.PAGE), false);
+        kernel.caches.beforeRead(0, kernel.node, kernel.plain, new Range(0, OldKernel.PAGE), false);
     CompletableFuture<Void> write = writeBesideLockedPage(direct, 0);
     assertWaits(write, watchedMs);
     ended.run();

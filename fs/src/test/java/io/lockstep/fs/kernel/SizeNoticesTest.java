@@ -90,6 +90,7 @@ class SizeNoticesTest {
     Range bytes = new Range(200, 300);
     caches.write(
         new Write(1, node, open(OpenMode.READ_WRITE), bytes, Write.Route.PAGES, false),
+        null,
         () -> {
           caches.attributes(2, node, false);
           assertThat(raised).containsExactly(150L);
@@ -104,6 +105,7 @@ class SizeNoticesTest {
     for (Range bytes : List.of(new Range(200, 300), new Range(300, 400))) {
       caches.write(
           new Write(1, node, handle, bytes, Write.Route.PAGES, false),
+          null,
           () -> {
             vfs.files().write(handle, bytes.offset(), ByteBuffer.allocate(100), false);
             return bytes.offset();

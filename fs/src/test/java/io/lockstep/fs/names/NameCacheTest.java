@@ -3,6 +3,7 @@ package io.lockstep.fs.names;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.DirectoryEntry;
@@ -12,7 +13,6 @@ import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.RenameEntry;
 import io.lockstep.wire.message.RenameEntryReply;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** What the name cache answers, when it has to be silent, and what a recall takes from it. */
@@ -26,10 +26,9 @@ class NameCacheTest {
   private static final NamesGrant ASKED = NamesGrant.newBuilder().setAsked(true).build();
   private static final NamesGrant FOUND = NamesGrant.newBuilder().setFound(true).build();
 
-  private NameCache cache;
+  private NameCache cache = new NameCache(1 << 20);
 
-  @BeforeEach
-  void make() {
+  private void make() {
     cache = new NameCache(1 << 20);
   }
 
@@ -121,23 +120,17 @@ class NameCacheTest {
 
   @Test
   void grantThatARecallHasOvertakenIsVoid() {
-    assertThat(knowsAfterOvertakingRecall(NameCacheRules.PRODUCTION)).isFalse();
+    assertThat(knowsAfterOvertakingRecall()).isFalse();
   }
 
   @Test
   void mutantThatTakesAGrantAfterItsRecallIsCaught() {
-    NameCacheRules deaf =
-        new NameCacheRules() {
-          @Override
-          boolean isRecalled(long lease, long recalled) {
-            return false;
-          }
-        };
-    assertThat(knowsAfterOvertakingRecall(deaf)).isTrue();
+    Patch mutant = Patch.of(LookupResults.class, "lease <= names.recalled(inode)", "false");
+    assertThat(mutant.<Boolean>call(() -> new NameCacheTest().knowsAfterOvertakingRecall()))
+        .isTrue();
   }
 
-  private boolean knowsAfterOvertakingRecall(NameCacheRules rules) {
-    cache = new NameCache(1 << 20, rules);
+  private boolean knowsAfterOvertakingRecall() {
     PendingLookup ask = cache.ask(D, true, true);
     cache.onRecall(D, ask.lease);
     // The name was absent when the master read it; another mount has made it since.
@@ -189,16 +182,14 @@ class NameCacheTest {
 
   @Test
   void mutantThatKeepsAListingAfterAChangeIsCaught() {
-    cache =
-        new NameCache(
-            1 << 20,
-            new NameCacheRules() {
-              @Override
-              boolean changeEndsListing() {
-                return false;
-              }
-            });
-    assertThat(listingAfterACreate().getEntriesCount()).as("the new file is missing").isOne();
+    Patch mutant = Patch.of(MutationResults.class, "known.listing = null;", "");
+    mutant.run(
+        () -> {
+          NameCacheTest test = new NameCacheTest();
+          assertThat(test.listingAfterACreate().getEntriesCount())
+              .as("the new file is missing")
+              .isOne();
+        });
   }
 
   private ReadDirectoryReply listingAfterACreate() {
@@ -278,8 +269,7 @@ class NameCacheTest {
         .containsExactly(X);
   }
 
-  private @Nullable ReadDirectoryReply ownListingAfterARename(NameCacheRules rules) {
-    cache = new NameCache(1 << 20, rules);
+  private @Nullable ReadDirectoryReply ownListingAfterARename() {
     madeBehind();
     RenameEntryReply renamed = RenameEntryReply.newBuilder().setMoved(file(FILE, 1)).build();
     cache.onRenamed(cache.change(false, E), rename(E, X, E, Y), renamed, NOTHING);
@@ -288,15 +278,15 @@ class NameCacheTest {
 
   @Test
   void ownListingThatOutlivesARenameIsCaught() {
-    assertThat(ownListingAfterARename(NameCacheRules.PRODUCTION)).isNull();
-    NameCacheRules mutant =
-        new NameCacheRules() {
-          @Override
-          boolean renameEndsOwnListing() {
-            return false;
-          }
-        };
-    assertThat(ownListingAfterARename(mutant).getEntries(0).getName()).isEqualTo(X);
+    assertThat(ownListingAfterARename()).isNull();
+    Patch mutant =
+        Patch.of(
+            MutationResults.class, "if (directory != null) { directory.ownListing = null; }", "");
+    mutant.run(
+        () -> {
+          NameCacheTest test = new NameCacheTest();
+          assertThat(test.ownListingAfterARename().getEntries(0).getName()).isEqualTo(X);
+        });
   }
 
   @Test
@@ -446,17 +436,13 @@ class NameCacheTest {
 
   @Test
   void mutantThatBelievesAnAnswerAfterANoticeIsCaught() {
-    cache =
-        new NameCache(
-            1 << 20,
-            new NameCacheRules() {
-              @Override
-              boolean noticeOutdatesAnswers() {
-                return false;
-              }
-            });
-    listAcrossANotice();
-    assertThat(cache.attributes(FILE)).isNotNull();
+    Patch mutant = Patch.of(LookupResults.class, "if (changes.isAnyAsked())", "if (false)");
+    mutant.run(
+        () -> {
+          NameCacheTest test = new NameCacheTest();
+          test.listAcrossANotice();
+          assertThat(test.cache.attributes(FILE)).isNotNull();
+        });
   }
 
   private void listAcrossANotice() {

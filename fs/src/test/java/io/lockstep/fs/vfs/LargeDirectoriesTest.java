@@ -7,11 +7,11 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.CachedEntries;
 import io.lockstep.fs.names.LeasedNames;
 import io.lockstep.fs.names.NameCache;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
@@ -88,10 +88,10 @@ class LargeDirectoriesTest {
         .build();
   }
 
-  private void start(int entries, NameCacheRules rules) {
+  private void start(int entries) {
     count = entries;
     ManualAgent time = new ManualAgent();
-    names = new Names(time, Times.DEFAULT, request -> {}, null, new NameCache(CACHE_BYTES, rules));
+    names = new Names(time, Times.DEFAULT, request -> {}, null, new NameCache(CACHE_BYTES));
     names.onRenewed(time.nowNs(), 1, List.of());
     MasterCalls master =
         new MasterCalls(new Master(), Threads.of(time), Times.DEFAULT.operationNs(), null);
@@ -122,7 +122,7 @@ class LargeDirectoriesTest {
 
   @Test
   void lookupsAtRandomFetchEachPageOnce() {
-    start(FITS, NameCacheRules.PRODUCTION);
+    start(FITS);
     stat(new Random(1).ints(3 * FITS, 0, FITS));
     assertThat(pages).isEqualTo(FITS / CachedEntries.PAGE_ENTRIES_MAX + 1);
     assertThat(walks).isLessThan(FITS / 10);
@@ -130,7 +130,7 @@ class LargeDirectoriesTest {
 
   @Test
   void directoryThatIsALittleTooLargeStillAnswersMostLookups() throws Outcome {
-    start(7000, NameCacheRules.PRODUCTION);
+    start(7000);
     list();
     stat(new Random(1).ints(count, 0, count));
     assertThat(walks).isBetween(1, count / 3);
@@ -138,7 +138,7 @@ class LargeDirectoriesTest {
 
   @Test
   void lookupsInTheOrderOfTheListingNeedFewMessagesAtAnySize() throws Outcome {
-    start(TOO_MANY, NameCacheRules.PRODUCTION);
+    start(TOO_MANY);
     list();
     stat(IntStream.range(0, count));
     assertThat(walks + pages).isLessThan(count / 10);
@@ -147,7 +147,7 @@ class LargeDirectoriesTest {
 
   @Test
   void attributesAreEvictedBeforeNames() throws Outcome {
-    start(NAMES_FIT, NameCacheRules.PRODUCTION);
+    start(NAMES_FIT);
     list();
     assertThat(names.attributes(FIRST_FILE)).isNull();
     assertThat(exists(LARGE, count)).isFalse();
@@ -156,7 +156,7 @@ class LargeDirectoriesTest {
 
   @Test
   void absentNamesFetchNoPagesOnceTheNamesDoNotFit() throws Outcome {
-    start(TOO_MANY, NameCacheRules.PRODUCTION);
+    start(TOO_MANY);
     list();
     assertThat(IntStream.range(count, count + 200)).noneMatch(index -> exists(LARGE, index));
     assertThat(pages).isZero();
@@ -164,7 +164,7 @@ class LargeDirectoriesTest {
 
   @Test
   void largeDirectoryLeavesRoomForOthers() throws Outcome {
-    start(TOO_MANY, NameCacheRules.PRODUCTION);
+    start(TOO_MANY);
     assertThat(exists(SMALL, count)).isFalse();
     list();
     assertThat(names.lookup(SMALL, name(count))).isNotNull();
@@ -172,7 +172,7 @@ class LargeDirectoriesTest {
 
   @Test
   void smallDirectoriesFillOnlyHalfOfTheCache() throws Outcome {
-    start(100, NameCacheRules.PRODUCTION);
+    start(100);
     for (long directory = SMALL; directory < FIRST_FILE; directory++) {
       lookups.list(directory, 0, null);
     }
@@ -181,7 +181,7 @@ class LargeDirectoriesTest {
 
   @Test
   void packedAttributesEndWithAChangeAndWithTheLease() throws Outcome {
-    start(FITS, NameCacheRules.PRODUCTION);
+    start(FITS);
     list();
     names.touched(FIRST_FILE);
     assertThat(names.attributes(FIRST_FILE)).isNull();
@@ -191,34 +191,32 @@ class LargeDirectoriesTest {
   }
 
   @Test
-  void mutantThatTrustsAListingAfterEvictionsIsCaught() throws Outcome {
-    start(
-        TOO_MANY,
-        new NameCacheRules() {
-          @Override
-          public boolean evictionVoidsListing() {
-            return false;
-          }
+  void mutantThatTrustsAListingAfterEvictionsIsCaught() {
+    Patch mutant =
+        Patch.of("io.lockstep.fs.names.CachedEntries", "evictedNames == evictedBefore", "true");
+    mutant.run(
+        () -> {
+          LargeDirectoriesTest test = new LargeDirectoriesTest();
+          test.start(TOO_MANY);
+          test.list();
+          assertThat(test.exists(LARGE, 0)).isFalse();
         });
-    list();
-    assertThat(exists(LARGE, 0)).isFalse();
   }
 
   @Test
   void mutantThatTakesAnEvictedNameForAbsentIsCaught() throws Outcome {
-    assertThat(findsFirstAfterManyCreates(NameCacheRules.PRODUCTION)).isTrue();
-    NameCacheRules mutant =
-        new NameCacheRules() {
-          @Override
-          public boolean evictedNameIsUnknown() {
-            return false;
-          }
-        };
-    assertThat(findsFirstAfterManyCreates(mutant)).isFalse();
+    assertThat(findsFirstAfterManyCreates()).isTrue();
+    Patch mutant =
+        Patch.of(
+            "io.lockstep.fs.names.CachedEntries",
+            "complete = false; } return remove(",
+            "} return remove(");
+    assertThat(mutant.<Boolean>call(() -> new LargeDirectoriesTest().findsFirstAfterManyCreates()))
+        .isFalse();
   }
 
-  private boolean findsFirstAfterManyCreates(NameCacheRules rules) throws Outcome {
-    start(1, rules);
+  private boolean findsFirstAfterManyCreates() throws Outcome {
+    start(1);
     list();
     NameCache cache = names.cache();
     for (; count < TOO_MANY; count++) {

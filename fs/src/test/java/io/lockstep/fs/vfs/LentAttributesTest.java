@@ -8,10 +8,10 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.names.CachedEntries;
 import io.lockstep.fs.names.LentAttributes;
 import io.lockstep.fs.names.NameCache;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
@@ -163,24 +163,25 @@ class LentAttributesTest {
 
   @Test
   void recallTellsTheKernelWhatAnotherThreadIsAboutToTellIt() {
-    assertThat(toldWhenARecallOvertakes(NameCacheRules.PRODUCTION))
-        .containsSubsequence(20L, RELEASE);
+    assertThat(toldWhenARecallOvertakes()).containsSubsequence(20L, RELEASE);
   }
 
   @Test
   void mutantThatLeavesThatToTheOtherThreadIsCaught() {
-    NameCacheRules trusting =
-        new NameCacheRules() {
-          @Override
-          public boolean staysOutdatedUntilDropped() {
-            return false;
-          }
-        };
-    assertThat(toldWhenARecallOvertakes(trusting)).containsExactly(10L, RELEASE, 20L);
+    Patch mutant =
+        Patch.of(
+            "io.lockstep.fs.names.NameCache",
+            "outdated = lent.outdated();",
+            "outdated = lent.outdated(); lent.onDropped(outdated);");
+    mutant.run(
+        () -> {
+          LentAttributesTest test = new LentAttributesTest();
+          assertThat(test.toldWhenARecallOvertakes()).containsExactly(10L, RELEASE, 20L);
+        });
   }
 
-  private List<Object> toldWhenARecallOvertakes(NameCacheRules rules) {
-    lendBoth(new NameCache(1 << 20, rules));
+  private List<Object> toldWhenARecallOvertakes() {
+    lendBoth(new NameCache(1 << 20));
     AtomicBoolean overtaken = new AtomicBoolean();
     names.onOutdated(
         inode -> {

@@ -7,10 +7,10 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.LentNames;
 import io.lockstep.fs.names.NameCache;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
@@ -81,8 +81,8 @@ class LentNamesTest {
     }
   }
 
-  private void start(NameCacheRules rules) {
-    names = new Names(time, Times.DEFAULT, request -> {}, null, new NameCache(1 << 20, rules));
+  private void start() {
+    names = new Names(time, Times.DEFAULT, request -> {}, null, new NameCache(1 << 20));
     names.onRenewed(time.nowNs(), 1, List.of());
     Waits passing =
         (future, timeoutNs) -> {
@@ -125,8 +125,8 @@ class LentNamesTest {
   }
 
   /** Afterwards the kernel has the answer that lends the name. */
-  private void lend(NameCacheRules rules) throws Outcome {
-    start(rules);
+  private void lend() throws Outcome {
+    start();
     walk(THREAD, PARENT);
     assertThat(keptUntilNs).as("one lookup lends nothing").containsEntry(PARENT, time.nowNs());
     walk(THREAD, PARENT);
@@ -147,7 +147,7 @@ class LentNamesTest {
 
   @Test
   void busyNameCostsNoLookup() throws Outcome {
-    lend(NameCacheRules.PRODUCTION);
+    lend();
     time.advance(90);
     assertThat(walk(OTHER_THREAD, PARENT)).isTrue();
     assertThat(lookupsAsked).isEqualTo(2);
@@ -155,7 +155,7 @@ class LentNamesTest {
 
   @Test
   void changeOfAnotherNameMakesNobodyWait() throws Outcome {
-    lend(NameCacheRules.PRODUCTION);
+    lend();
     long startNs = time.nowNs();
     recall(PARENT);
     assertThat(walk(THREAD, PARENT)).isTrue();
@@ -164,7 +164,7 @@ class LentNamesTest {
 
   @Test
   void ownRmdirMakesNobodyWait() throws Outcome {
-    lend(NameCacheRules.PRODUCTION);
+    lend();
     long startNs = time.nowNs();
     removeElsewhere();
     loans.onRemoved(PARENT, X);
@@ -174,7 +174,7 @@ class LentNamesTest {
 
   @Test
   void walkWaitsUntilARemovedNameHasRunOut() throws Outcome {
-    lend(NameCacheRules.PRODUCTION);
+    lend();
     long startNs = time.nowNs();
     removeElsewhere();
     assertThat(walk(THREAD, PARENT)).isFalse();
@@ -182,37 +182,31 @@ class LentNamesTest {
   }
 
   @Test
-  void mutantThatDoesNotWaitIsCaught() throws Outcome {
-    lend(
-        new NameCacheRules() {
-          @Override
-          public boolean waitsForWrongNames() {
-            return false;
-          }
+  void mutantThatDoesNotWaitIsCaught() {
+    Patch mutant = Patch.of(KernelLoans.class, "while (!isCached(name)", "while (false");
+    mutant.run(
+        () -> {
+          LentNamesTest test = new LentNamesTest();
+          test.lend();
+          test.removeElsewhere();
+          assertThat(test.walk(THREAD, PARENT)).isTrue();
         });
-    removeElsewhere();
-    assertThat(walk(THREAD, PARENT)).isTrue();
   }
 
   @Test
   void lookupOfTheParentDoesNotLetAWalkPass() throws Outcome {
-    assertThat(isFoundAfterALookupOfItsParent(NameCacheRules.PRODUCTION)).isFalse();
+    assertThat(isFoundAfterALookupOfItsParent()).isFalse();
   }
 
   @Test
-  void mutantThatLendsTheAttributesOfSuchAParentIsCaught() throws Outcome {
-    NameCacheRules unguarded =
-        new NameCacheRules() {
-          @Override
-          public boolean attributesGuardNames() {
-            return false;
-          }
-        };
-    assertThat(isFoundAfterALookupOfItsParent(unguarded)).isTrue();
+  void mutantThatLendsTheAttributesOfSuchAParentIsCaught() {
+    Patch mutant = Patch.of(KernelLoans.class, "&& areCached(shown.getInode())", "");
+    assertThat(mutant.<Boolean>call(() -> new LentNamesTest().isFoundAfterALookupOfItsParent()))
+        .isTrue();
   }
 
-  private boolean isFoundAfterALookupOfItsParent(NameCacheRules rules) throws Outcome {
-    lend(rules);
+  private boolean isFoundAfterALookupOfItsParent() throws Outcome {
+    lend();
     removeElsewhere();
     showAttributes(PARENT);
     return walk(THREAD, PARENT);
@@ -220,23 +214,17 @@ class LentNamesTest {
 
   @Test
   void nameThatItsThreadTakesLateLastsLonger() throws Outcome {
-    assertThat(isFoundAfterALateAnswer(NameCacheRules.PRODUCTION)).isFalse();
+    assertThat(isFoundAfterALateAnswer()).isFalse();
   }
 
   @Test
-  void mutantThatCountsFromTheAnswerIsCaught() throws Outcome {
-    NameCacheRules hasty =
-        new NameCacheRules() {
-          @Override
-          public boolean countsFromNextQuestion() {
-            return false;
-          }
-        };
-    assertThat(isFoundAfterALateAnswer(hasty)).isTrue();
+  void mutantThatCountsFromTheAnswerIsCaught() {
+    Patch mutant = Patch.of("io.lockstep.fs.names.LentNames", "nowNs + WAKING_NS", "nowNs");
+    assertThat(mutant.<Boolean>call(() -> new LentNamesTest().isFoundAfterALateAnswer())).isTrue();
   }
 
-  private boolean isFoundAfterALateAnswer(NameCacheRules rules) throws Outcome {
-    lend(rules);
+  private boolean isFoundAfterALateAnswer() throws Outcome {
+    lend();
     time.advance(500);
     keptUntilNs.put(PARENT, time.nowNs() + LentNames.LENT_NS);
     removeElsewhere();
@@ -245,24 +233,18 @@ class LentNamesTest {
 
   @Test
   void nameThatThisMountHasMovedIsGuardedInItsNewPlace() throws Outcome {
-    assertThat(isFoundAfterAnOwnMove(NameCacheRules.PRODUCTION)).isFalse();
+    assertThat(isFoundAfterAnOwnMove()).isFalse();
   }
 
   @Test
-  void mutantThatForgetsAMovedNameIsCaught() throws Outcome {
-    NameCacheRules forgetful =
-        new NameCacheRules() {
-          @Override
-          public boolean loanMovesWithItsName() {
-            return false;
-          }
-        };
-    assertThat(isFoundAfterAnOwnMove(forgetful)).isTrue();
+  void mutantThatForgetsAMovedNameIsCaught() {
+    Patch mutant = Patch.of("io.lockstep.fs.names.LentNames", "source || exchange", "false");
+    assertThat(mutant.<Boolean>call(() -> new LentNamesTest().isFoundAfterAnOwnMove())).isTrue();
   }
 
   /** The other mount is so quick that the answer to the rename has not arrived yet. */
-  private boolean isFoundAfterAnOwnMove(NameCacheRules rules) throws Outcome {
-    lend(rules);
+  private boolean isFoundAfterAnOwnMove() throws Outcome {
+    lend();
     loans.beginRename(PARENT, X, OTHER_PARENT, X, RenameMode.PLAIN);
     return isFoundAfterItWasMovedAndRemoved();
   }
@@ -277,7 +259,7 @@ class LentNamesTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void nameStaysGuardedAfterAnOwnRenameOrExchange(boolean exchange) throws Outcome {
-    lend(NameCacheRules.PRODUCTION);
+    lend();
     KernelLoans.Rename rename =
         exchange
             ? loans.beginRename(OTHER_PARENT, X, PARENT, X, new RenameMode(false, true, false))
@@ -288,14 +270,14 @@ class LentNamesTest {
 
   @Test
   void nameThatALookupMovesUnderALateThreadIsGuardedInItsNewPlace() throws Outcome {
-    lend(NameCacheRules.PRODUCTION);
+    lend();
     loans.onFound(OTHER_PARENT, X, CHILD.getInode());
     assertThat(isFoundAfterItWasMovedAndRemoved()).isFalse();
   }
 
   @Test
   void ownRenameMakesNobodyWaitWhetherItSucceedsOrNot() throws Outcome {
-    lend(NameCacheRules.PRODUCTION);
+    lend();
     long startNs = time.nowNs();
     loans.beginRename(PARENT, X, OTHER_PARENT, X, RenameMode.PLAIN).end(false);
     loans.awaitRightNames(OTHER_PARENT);

@@ -162,7 +162,7 @@ final class InodeLeases {
   /** Whether the bytes of the file may still change, although its set is to be frozen. */
   boolean delaysFreeze() {
     boolean settling = settle != null && book.cuts.isFrozen(settle.set);
-    return isWrittenInFrozen() || (settling && book.rules.freezeAwaitsSettling());
+    return isWrittenInFrozen() || settling;
   }
 
   /** Whether the table can drop this object without losing anything. */
@@ -220,9 +220,10 @@ final class InodeLeases {
     }
   }
 
+  /** P4: whether this lease id has ended already, or the session has used a higher one. */
   private boolean isOvertaken(LeaseRequest asked, Lease held, Waiter waiting) {
     long lease = asked.lease();
-    return book.rules.isEnded(lease, book.lastEnded(asked.session(), inode))
+    return lease <= book.lastEnded(asked.session(), inode)
         || (held != null && lease < held.id)
         || (waiting != null && lease <= waiting.lease);
   }
@@ -488,13 +489,11 @@ final class InodeLeases {
 
   /** A freeze may wait for a file whose holder needs a segment to finish its call (P26). */
   private boolean isFrozen(Waiter writer) {
-    if (writer.segment
-        && book.cuts.isAwaited()
-        && book.rules.sizes().segments().grantsDuringFreeze()) {
+    if (writer.segment && book.cuts.isAwaited()) {
       RareBranch.SEGMENT_GRANTED_IN_FREEZE.reach();
       return false;
     }
-    return book.cuts.isFrozen(writer.set) && book.rules.holdsBackWriters();
+    return book.cuts.isFrozen(writer.set);
   }
 
   /**
@@ -512,7 +511,7 @@ final class InodeLeases {
 
   private boolean isUnswept(long set) {
     boolean free = (state == State.FREE || state == State.SHARED) && !settledOnce;
-    return free && book.rules.mustSettleFirst(set, book.unswept());
+    return free && book.unswept().contains(set);
   }
 
   private void grantReaders(long nowNs) {
@@ -523,17 +522,31 @@ final class InodeLeases {
     }
   }
 
+  /** Holders that were cleared by force must first confirm that they know it. */
   private boolean mustWait(Waiter waiter) {
-    return (!untold.isEmpty() && book.rules.waitsForCleared()) || isBlocked(waiter);
+    return !untold.isEmpty() || isBlocked(waiter);
+  }
+
+  /** I1: whether a held lease conflicts with a request. */
+  private boolean conflicts(Lease held, Waiter waiter) {
+    if (held.session == waiter.session) {
+      return book.rules.ownConflicts(held.mode, waiter.mode);
+    }
+    return held.mode == LeaseMode.EXCLUSIVE || waiter.mode == LeaseMode.EXCLUSIVE;
+  }
+
+  /** P1: whether the members may differ after this end of a lease. */
+  static boolean mustSettle(LeaseMode mode, boolean clean, long set) {
+    return mode == LeaseMode.EXCLUSIVE && !clean && set != 0;
   }
 
   private boolean isBlocked(Waiter waiter) {
     if (waiter.mode == LeaseMode.SHARED && state == State.SHARED) {
       Lease own = holders.get(waiter.session);
-      return own != null && book.rules.conflicts(own, waiter);
+      return own != null && conflicts(own, waiter);
     }
     for (Lease held : holders.values()) {
-      if (book.rules.conflicts(held, waiter)) {
+      if (conflicts(held, waiter)) {
         return true;
       }
     }
@@ -591,7 +604,7 @@ final class InodeLeases {
     }
     recalling = due;
     for (Lease held : holders.values()) {
-      boolean conflicts = head != null && book.rules.conflicts(held, head);
+      boolean conflicts = head != null && conflicts(held, head);
       if (!conflicts && !frozen && !held.tainted) {
         held.forgetRecall();
         continue;
@@ -624,7 +637,7 @@ final class InodeLeases {
       }
       return;
     }
-    if (book.rules.mustSettle(lease.mode, clean && !lease.tainted, lease.set)) {
+    if (mustSettle(lease.mode, clean && !lease.tainted, lease.set)) {
       startSettle(lease.set, reason, nowNs);
       return;
     }

@@ -36,7 +36,7 @@ final class KeepFirst {
   /** Whether a snapshot may still need the present bytes. */
   boolean isNeeded(long writtenSet) {
     long newest = book.cuts.newestOf(writtenSet);
-    return inode < newest && kept < newest && book.rules.keepsFirst();
+    return inode < newest && kept < newest;
   }
 
   /** A writer waits for this: asks the master, unless it was asked already. */

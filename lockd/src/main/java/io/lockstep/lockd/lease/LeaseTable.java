@@ -216,7 +216,7 @@ public final class LeaseTable {
       RareBranch.LEASE_RECLAIMED_TWICE.reach();
       return;
     }
-    if (book.rules.isEnded(item.lease(), book.lastEnded(session, item.inode()))) {
+    if (item.lease() <= book.lastEnded(session, item.inode())) {
       // The release arrived before the reclaim, or this repeats a reclaim that was refused.
       refused.add(item.inode());
       return;
@@ -227,7 +227,7 @@ public final class LeaseTable {
     }
     refused.add(item.inode());
     book.remember(session, item.inode(), item.lease(), nowNs);
-    if (book.rules.mustSettle(item.mode(), false, item.set())) {
+    if (InodeLeases.mustSettle(item.mode(), false, item.set())) {
       leases.onUnsettled(item.set(), "lost by session " + session, nowNs);
     }
   }
@@ -316,9 +316,7 @@ public final class LeaseTable {
       long set, Collection<Long> files, boolean force, long nowNs) {
     requireStarted();
     for (long inode : files) {
-      if (book.rules.holdsBackUnsettled()) {
-        on(inode, leases -> leases.onUnsettled(set, "its copies may differ", nowNs));
-      }
+      on(inode, leases -> leases.onUnsettled(set, "its copies may differ", nowNs));
       if (force) {
         on(inode, leases -> leases.onClear(0, 0, held -> {}, nowNs));
       }
@@ -654,11 +652,11 @@ public final class LeaseTable {
   private void become(TermPhase next, String reason) {
     Check.that(phase.mayBecome(next), "%s -> %s: %s", phase, next, reason);
     phase = next;
-    book.setGranting(book.rules.mayGrant(next));
+    book.setGranting(next == TermPhase.SERVING);
   }
 
   private boolean isRefused(long session) {
-    return book.rules.refusesEndedSessions() && !openSessions.contains(session);
+    return !openSessions.contains(session);
   }
 
   private void requireStarted() {

@@ -96,7 +96,6 @@ public final class NameLeases {
       long deadlineNs) {}
 
   private final NameLimits limits;
-  private final NameRules rules;
 
   /** Holders by directory, then by session. */
   private final Map<Long, Map<Long, Held>> directories = new HashMap<>();
@@ -125,12 +124,7 @@ public final class NameLeases {
   private int leases;
 
   public NameLeases(NameLimits limits) {
-    this(limits, NameRules.PRODUCTION);
-  }
-
-  NameLeases(NameLimits limits, NameRules rules) {
     this.limits = limits;
-    this.rules = rules;
   }
 
   /** The number of granted leases. */
@@ -256,10 +250,6 @@ public final class NameLeases {
         noticeOthers(directory, change, nowNs);
       }
     }
-    if (!rules.waitsForRecall()) {
-      effects.add(new LeaseEffect.AnswerChange(request, ErrorCode.OK));
-      return take();
-    }
     changes.put(request, change);
     change.directories.forEach(directory -> changing.merge(directory, 1, Integer::sum));
     return take();
@@ -366,9 +356,8 @@ public final class NameLeases {
     if (change.entries == null || held.whole) {
       return true;
     }
-    return rules.waitsForEarlierNotices()
-        ? held.notices.floorKey(change.request) != null
-        : held.notices.containsKey(change.request);
+    // The change may build on earlier ones, so it waits for their notices too.
+    return held.notices.floorKey(change.request) != null;
   }
 
   private boolean isBlocked(Change change, Predicate<Held> inTheWay) {
@@ -406,7 +395,7 @@ public final class NameLeases {
   }
 
   private boolean isUntoldBy(long session) {
-    return rules.waitsForFormerTerm() && untold.size() > (untold.contains(session) ? 1 : 0);
+    return untold.size() > (untold.contains(session) ? 1 : 0);
   }
 
   /** The session has dropped everything that it kept under this lease and older ones. */

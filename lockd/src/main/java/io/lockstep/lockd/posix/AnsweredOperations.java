@@ -24,13 +24,8 @@ final class AnsweredOperations {
     long below;
   }
 
-  private final FileLockRules rules;
   private final Map<Long, Session> sessions = new HashMap<>();
   private long position;
-
-  AnsweredOperations(FileLockRules rules) {
-    this.rules = rules;
-  }
 
   /** The earlier answer; ANSWERED_BEFORE for a late duplicate; null if the operation is new. */
   ErrorCode answered(long session, long operation, long answeredBelow) {
@@ -38,9 +33,6 @@ final class AnsweredOperations {
     if (answeredBelow > known.below) {
       known.below = answeredBelow;
       known.answered.headMap(answeredBelow).clear();
-    }
-    if (!rules.isOnce()) {
-      return null;
     }
     Answered before = known.answered.get(operation);
     if (before != null) {

@@ -48,11 +48,10 @@ public final class FileLockTable {
       boolean waiting,
       long ageNs) {}
 
-  private final FileLockRules rules;
   private final FileLockLimits limits;
   private final Map<Place, InodeLocks> places = new LinkedHashMap<>();
   private final LockWaits waits = new LockWaits(places);
-  private final AnsweredOperations operations;
+  private final AnsweredOperations operations = new AnsweredOperations();
   private final Predecessors predecessors = new Predecessors();
   private final LockUses uses = new LockUses();
   private final LockDelegations delegations = new LockDelegations();
@@ -70,13 +69,7 @@ public final class FileLockTable {
   private int locks;
 
   public FileLockTable(FileLockLimits limits) {
-    this(limits, FileLockRules.PRODUCTION);
-  }
-
-  FileLockTable(FileLockLimits limits, FileLockRules rules) {
     this.limits = limits;
-    this.rules = rules;
-    this.operations = new AnsweredOperations(rules);
   }
 
   /**
@@ -139,8 +132,7 @@ public final class FileLockTable {
 
   /** Even an unlock waits until its session has reported its locks: the report could undo it. */
   private boolean isInGrace(LockRequest request) {
-    return rules.waitsForGrace()
-        && (owesReport(request.session()) || (!granting && request.isLock()));
+    return owesReport(request.session()) || (!granting && request.isLock());
   }
 
   private void lock(LockRequest request, long nowNs) {
@@ -169,7 +161,6 @@ public final class FileLockTable {
     } else if (request.blocking()
         && !request.flock()
         && request.circleNs() == 0
-        && rules.refusesCircles()
         && waits.closesCircle(there, request)) {
       settle(request, ErrorCode.DEADLOCK);
     } else {
@@ -236,16 +227,14 @@ public final class FileLockTable {
     ErrorCode before = operations.answered(session, operation, answeredBelow);
     if (before != null) {
       effects.add(new Answer(session, operation, before, false));
-    } else if (untold.contains(session) && rules.waitsForGrace()) {
+    } else if (untold.contains(session)) {
       effects.add(new Answer(session, operation, ErrorCode.IN_GRACE, false));
     } else {
       Wait wait = waits.findInSession(session, operation);
-      if (wait != null && rules.cancelRemovesWaiter()) {
+      if (wait != null) {
         leave(wait);
       }
-      if (rules.cancelRemovesWaiter()) {
-        operations.answer(session, operation, ErrorCode.INTERRUPTED);
-      }
+      operations.answer(session, operation, ErrorCode.INTERRUPTED);
       effects.add(new Answer(session, operation, ErrorCode.INTERRUPTED, false));
     }
     return finish(nowNs);
@@ -292,7 +281,7 @@ public final class FileLockTable {
 
   private void mayClose(Place place, Holder holder, long nowNs) {
     InodeLocks there = places.get(place);
-    if (there != null && rules.waitsForClosing()) {
+    if (there != null) {
       there.setClosing(holder, nowNs + limits.closingNs());
       closing.add(place);
     }
@@ -422,9 +411,7 @@ public final class FileLockTable {
     if (last) {
       untold.remove(session);
       uses.onReported(session);
-      predecessors.take(session).stream()
-          .filter(former -> rules.freesUnreportedLocks())
-          .forEach(former -> takeAway(former, false));
+      predecessors.take(session).forEach(former -> takeAway(former, false));
     }
     return refused;
   }
@@ -433,9 +420,7 @@ public final class FileLockTable {
   public List<FileLockEffect> onSessionEnded(long session, long nowNs) {
     uses.onEnded(session, operations.newestPosition());
     forgetRequests(session);
-    if (rules.endTakesLocks()) {
-      takeAway(session, false);
-    }
+    takeAway(session, false);
     predecessors.take(session).forEach(former -> takeAway(former, false));
     return finish(nowNs);
   }
@@ -446,9 +431,6 @@ public final class FileLockTable {
       untold.add(successor);
     }
     forgetRequests(session);
-    if (!rules.keepsLocksForSuccessor()) {
-      takeAway(session, false);
-    }
     boolean holdsLocks = places.values().stream().anyMatch(there -> there.isHeldBy(session));
     predecessors.onReplaced(session, successor, holdsLocks);
     return finish(nowNs);
@@ -547,9 +529,7 @@ public final class FileLockTable {
       tell(free, ErrorCode.OK);
       grant(there, free.request);
     }
-    if (rules.refusesAtOnce()) {
-      refuseHopeless(place);
-    }
+    refuseHopeless(place);
     forgetIfEmpty(place);
   }
 
@@ -581,7 +561,7 @@ public final class FileLockTable {
   // ---- places and answers
 
   private InodeLocks there(Place place) {
-    return places.computeIfAbsent(place, p -> new InodeLocks(rules));
+    return places.computeIfAbsent(place, p -> new InodeLocks());
   }
 
   private void forgetIfEmpty(Place place) {

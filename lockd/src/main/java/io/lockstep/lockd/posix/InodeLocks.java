@@ -36,16 +36,11 @@ final class InodeLocks {
     }
   }
 
-  private final FileLockRules rules;
   private final Map<Holder, LockedRanges> held = new LinkedHashMap<>();
   private final Set<Wait> queue = new LinkedHashSet<>();
 
   /** Holders that may have closed their file, and until when the table assumes so. */
   private final Map<Holder, Long> closing = new HashMap<>();
-
-  InodeLocks(FileLockRules rules) {
-    this.rules = rules;
-  }
 
   boolean isEmpty() {
     return held.isEmpty() && queue.isEmpty();
@@ -77,7 +72,7 @@ final class InodeLocks {
     for (Map.Entry<Holder, LockedRanges> entry : held.entrySet()) {
       if (!entry.getKey().equals(request.holder())) {
         for (Piece piece : entry.getValue().overlapping(request.start(), request.end())) {
-          if (rules.conflicts(piece.write(), request.writes())) {
+          if (piece.write() || request.writes()) {
             return new Conflict(entry.getKey(), piece);
           }
         }
@@ -97,7 +92,7 @@ final class InodeLocks {
           boolean blocks =
               !holder.equals(request.holder())
                   && ranges.overlapping(request.start(), request.end()).stream()
-                      .anyMatch(piece -> rules.conflicts(piece.write(), request.writes()));
+                      .anyMatch(piece -> piece.write() || request.writes());
           if (blocks) {
             blockers.add(holder);
           }
@@ -132,7 +127,7 @@ final class InodeLocks {
 
   void lock(LockRequest request) {
     closing.remove(request.holder());
-    held.computeIfAbsent(request.holder(), h -> rules.noRanges()).set(request.piece());
+    held.computeIfAbsent(request.holder(), h -> new LockedRanges()).set(request.piece());
   }
 
   void unlock(Holder holder, long start, long end) {

@@ -2,7 +2,7 @@ package io.lockstep.lockd.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.wire.message.LeaseMode;
+import io.lockstep.core.patch.Patch;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -12,104 +12,58 @@ class LeaseMutantTest {
   private static final int SEEDS_MAX = 50;
   private static final int STEPS = 3_000;
 
-  private static final Map<String, LeaseRules> MUTANTS =
+  private static final Map<String, Patch> MUTANTS =
       new TreeMap<>(
-          Map.ofEntries(
-              Map.entry(
-                  "P1: grants after an unclean end without settling",
-                  new LeaseRules() {
-                    @Override
-                    boolean mustSettle(LeaseMode mode, boolean clean, long set) {
-                      return false;
-                    }
-                  }),
-              Map.entry(
-                  "P4: grants an id that has ended",
-                  new LeaseRules() {
-                    @Override
-                    boolean isEnded(long lease, long lastEnded) {
-                      return false;
-                    }
-                  }),
-              Map.entry(
-                  "P5: grants in grace",
-                  new LeaseRules() {
-                    @Override
-                    boolean mayGrant(TermPhase phase) {
-                      return true;
-                    }
-                  }),
-              Map.entry(
-                  "P5: grants to an ended session",
-                  new LeaseRules() {
-                    @Override
-                    boolean refusesEndedSessions() {
-                      return false;
-                    }
-                  }),
-              Map.entry(
-                  "clear: grants before the holder knows",
-                  new LeaseRules() {
-                    @Override
-                    boolean waitsForCleared() {
-                      return false;
-                    }
-                  }),
-              Map.entry(
-                  "I1: grants to a reader beside a writer",
-                  new LeaseRules() {
-                    @Override
-                    boolean conflicts(Lease held, Waiter waiter) {
-                      return super.conflicts(held, waiter) && waiter.mode == LeaseMode.EXCLUSIVE;
-                    }
-                  }),
-              Map.entry(
-                  "snapshot: grants to a writer while frozen",
-                  new LeaseRules() {
-                    @Override
-                    boolean holdsBackWriters() {
-                      return false;
-                    }
-                  }),
-              Map.entry(
-                  "snapshot: frozen before files are settled",
-                  new LeaseRules() {
-                    @Override
-                    boolean freezeAwaitsSettling() {
-                      return false;
-                    }
-                  }),
-              Map.entry(
-                  "snapshot: grants before the bytes are kept",
-                  new LeaseRules() {
-                    @Override
-                    boolean keepsFirst() {
-                      return false;
-                    }
-                  })));
+          Map.of(
+              "P1: grants after an unclean end without settling",
+              Patch.of(
+                  InodeLeases.class, "mode == LeaseMode.EXCLUSIVE && !clean && set != 0", "false"),
+              "P4: grants an id that has ended",
+              Patch.of(
+                  InodeLeases.class, "lease <= book.lastEnded(asked.session(), inode)", "false"),
+              "P5: grants in grace",
+              Patch.of(
+                  LeaseTable.class, "setGranting(next == TermPhase.SERVING)", "setGranting(true)"),
+              "P5: grants to an ended session",
+              Patch.of(
+                  LeaseTable.class, "return !openSessions.contains(session);", "return false;"),
+              "clear: grants before the holder knows",
+              Patch.of(
+                  InodeLeases.class, "!untold.isEmpty() || isBlocked(waiter)", "isBlocked(waiter)"),
+              "I1: grants to a reader beside a writer",
+              Patch.of(
+                  InodeLeases.class,
+                  "if (held.session == waiter.session)",
+                  """
+                  if (waiter.mode != LeaseMode.EXCLUSIVE) return false;
+                  if (held.session == waiter.session)"""),
+              "snapshot: grants to a writer while frozen",
+              Patch.of(
+                  InodeLeases.class, "return book.cuts.isFrozen(writer.set);", "return false;"),
+              "snapshot: frozen before files are settled",
+              Patch.of(InodeLeases.class, "isWrittenInFrozen() || settling", "isWrittenInFrozen()"),
+              "snapshot: grants before the bytes are kept",
+              Patch.of(KeepFirst.class, "inode < newest && kept < newest", "false")));
 
   @Test
   void everyMutantIsKilled() {
-    Map<String, Long> survivors = new TreeMap<>();
     MUTANTS.forEach(
-        (name, rules) -> {
-          long seeds = seedsUntilKilled(rules);
-          System.out.println(name + ": killed by seed " + seeds);
-          if (seeds == 0) {
-            survivors.put(name, seeds);
-          }
+        (name, mutant) -> {
+          String failure = mutant.call(LeaseMutantTest::firstFailure);
+          assertThat(failure).as(name).isNotEmpty();
+          System.out.println(name + ": killed by " + failure.lines().findFirst().orElseThrow());
         });
-    assertThat(survivors).isEmpty();
   }
 
-  private static long seedsUntilKilled(LeaseRules rules) {
+  /** Empty if all seeds pass. */
+  private static String firstFailure() {
     for (long seed = 1; seed <= SEEDS_MAX; seed++) {
       try {
-        new LeaseWorld(seed, rules).run(STEPS);
+        new LeaseWorld(seed).run(STEPS);
       } catch (RuntimeException | Error killed) {
-        return seed;
+        return "seed " + seed + "\n" + killed;
       }
     }
-    return 0;
+    return "";
   }
 }

@@ -21,7 +21,7 @@ class LeaseTableFuzzTest {
     long last = only == null ? SEEDS : only;
     Map<String, Integer> seen = new HashMap<>();
     for (long seed = first; seed <= last; seed++) {
-      LeaseWorld world = new LeaseWorld(seed, LeaseRules.PRODUCTION);
+      LeaseWorld world = new LeaseWorld(seed);
       try {
         world.run(STEPS);
       } catch (RuntimeException | Error e) {

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -375,18 +375,15 @@ class LeaseTableTest {
    */
   @Test
   void withoutThatRuleTheNextIsGrantedAtOnce() {
-    table =
-        new LeaseTable(
-            SMALL,
-            new LeaseRules() {
-              @Override
-              boolean waitsForCleared() {
-                return false;
-              }
-            });
-    serve();
-    acquire(11, FILE, 1, LeaseMode.SHARED);
-    assertThat(grantsAfterClear()).containsExactly(12L);
+    Patch mutant =
+        Patch.of(InodeLeases.class, "!untold.isEmpty() || isBlocked(waiter)", "isBlocked(waiter)");
+    mutant.run(
+        () -> {
+          LeaseTableTest test = new LeaseTableTest();
+          test.serve();
+          test.acquire(11, FILE, 1, LeaseMode.SHARED);
+          assertThat(test.grantsAfterClear()).containsExactly(12L);
+        });
   }
 
   /**
@@ -466,16 +463,8 @@ class LeaseTableTest {
 
   @Test
   void grantingWhatWasNotSweptIsCaught() {
-    table =
-        new LeaseTable(
-            SMALL,
-            new LeaseRules() {
-              @Override
-              boolean mustSettleFirst(long set, Collection<Long> unswept) {
-                return false;
-              }
-            });
-    assertThat(settlesFirst()).isFalse();
+    Patch mutant = Patch.of(InodeLeases.class, "free && book.unswept().contains(set)", "false");
+    assertThat(mutant.<Boolean>call(() -> new LeaseTableTest().settlesFirst())).isFalse();
   }
 
   /**

@@ -182,7 +182,6 @@ final class LeaseWorld {
   }
 
   private final Random random;
-  private final LeaseRules rules;
   private final LeaseOracle oracle = new LeaseOracle();
   private final TreeMap<Long, Client> clients = new TreeMap<>();
   private final List<Runnable> network = new ArrayList<>();
@@ -198,9 +197,8 @@ final class LeaseWorld {
   /** Newer than all inodes; 0 = none yet. */
   private long newestSnapshot;
 
-  LeaseWorld(long seed, LeaseRules rules) {
+  LeaseWorld(long seed) {
     this.random = new Random(seed);
-    this.rules = rules;
   }
 
   Map<String, Integer> seen() {
@@ -330,7 +328,7 @@ final class LeaseWorld {
     network.clear();
     seal = null;
     index++;
-    table = new LeaseTable(LeaseLimits.of(Times.DEFAULT), rules);
+    table = new LeaseTable(LeaseLimits.of(Times.DEFAULT));
     Set<Long> sessions = Set.copyOf(clients.keySet());
     oracle.onStarted(sessions);
     graceEndNs = nowNs + Times.DEFAULT.graceNs();

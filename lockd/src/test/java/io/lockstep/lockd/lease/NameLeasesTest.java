@@ -3,6 +3,7 @@ package io.lockstep.lockd.lease;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.ChangedEntries;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,12 +21,12 @@ class NameLeasesTest {
   private static final long B = 2;
   private static final long D = 10;
 
-  private NameLeases leases = started(NameRules.PRODUCTION);
+  private NameLeases leases = started();
   private long nowNs;
   private long lastRequest;
 
-  private static NameLeases started(NameRules rules) {
-    NameLeases leases = new NameLeases(LIMITS, rules);
+  private static NameLeases started() {
+    NameLeases leases = new NameLeases(LIMITS);
     leases.onStarted(List.of(), 0);
     return leases;
   }
@@ -39,7 +40,7 @@ class NameLeasesTest {
     return leases.onChange(lastRequest, session, all, nowNs + 30_000 * MS, nowNs);
   }
 
-  private LeaseEffect answered(long request) {
+  private static LeaseEffect answered(long request) {
     return new LeaseEffect.AnswerChange(request, ErrorCode.OK);
   }
 
@@ -223,39 +224,30 @@ class NameLeasesTest {
 
   @Test
   void mutantThatAnswersBeforeTheRecallIsAnsweredIsCaught() {
-    NameRules hasty =
-        new NameRules() {
-          @Override
-          boolean waitsForRecall() {
-            return false;
-          }
-        };
-    assertThat(staleAnswer(hasty)).isTrue();
-    assertThat(staleAnswer(NameRules.PRODUCTION)).isFalse();
+    Patch mutant =
+        Patch.of(
+            NameLeases.class,
+            "changes.put(request, change);",
+            "if (effects.add(new LeaseEffect.AnswerChange(request, ErrorCode.OK))) return take();");
+    assertThat(mutant.<Boolean>call(() -> new NameLeasesTest().staleAnswer())).isTrue();
+    assertThat(staleAnswer()).isFalse();
   }
 
   /** Returns whether a change is answered while another session still answers from its lease. */
-  private boolean staleAnswer(NameRules rules) {
-    leases = started(rules);
+  private boolean staleAnswer() {
     leases.tryGrant(B, D, 7, nowNs);
     return change(A, D).contains(answered(lastRequest));
   }
 
   @Test
   void mutantThatForgetsTheFormerTermIsCaught() {
-    NameRules forgetful =
-        new NameRules() {
-          @Override
-          boolean waitsForFormerTerm() {
-            return false;
-          }
-        };
-    assertThat(staleAnswerInNewTerm(forgetful)).isTrue();
-    assertThat(staleAnswerInNewTerm(NameRules.PRODUCTION)).isFalse();
+    Patch mutant =
+        Patch.of(NameLeases.class, "untold.size() > (untold.contains(session) ? 1 : 0)", "false");
+    assertThat(mutant.<Boolean>call(() -> new NameLeasesTest().staleAnswerInNewTerm())).isTrue();
+    assertThat(staleAnswerInNewTerm()).isFalse();
   }
 
-  private boolean staleAnswerInNewTerm(NameRules rules) {
-    leases = started(rules);
+  private boolean staleAnswerInNewTerm() {
     leases.tryGrant(B, D, 7, nowNs);
     leases.onStarted(Set.of(A, B), nowNs);
     return change(A, D).contains(answered(lastRequest));
@@ -300,15 +292,14 @@ class NameLeasesTest {
 
   @Test
   void mutantThatWaitsOnlyForItsOwnNoticeIsCaught() {
-    leases =
-        started(
-            new NameRules() {
-              @Override
-              boolean waitsForEarlierNotices() {
-                return false;
-              }
-            });
-    assertThat(answerOnlyTheSecondNotice()).containsExactly(answered(2));
+    Patch mutant =
+        Patch.of(
+            NameLeases.class, "floorKey(change.request) != null", "containsKey(change.request)");
+    mutant.run(
+        () -> {
+          NameLeasesTest test = new NameLeasesTest();
+          assertThat(test.answerOnlyTheSecondNotice()).containsExactly(answered(2));
+        });
   }
 
   private List<LeaseEffect> answerOnlyTheSecondNotice() {

@@ -3,7 +3,7 @@ package io.lockstep.lockd.posix;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.LockedRanges;
+import io.lockstep.core.patch.Patch;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
@@ -18,77 +18,56 @@ class FileLockFuzzTest {
   private static final int STEPS = 600;
   private static final int MUTANT_SEEDS_MAX = 50;
 
-  private static final Map<String, FileLockRules> MUTANTS =
+  private static final Map<String, Patch> MUTANTS =
       new TreeMap<>(
           Map.of(
               "a holder that may be closing is not waited for",
-              new FileLockRules() {
-                @Override
-                boolean waitsForClosing() {
-                  return false;
-                }
-              },
+              Patch.of(
+                  FileLockTable.class,
+                  "there.setClosing(holder, nowNs + limits.closingNs()); closing.add(place);",
+                  ""),
               "a holder that is not closing is waited for like one that is",
-              new FileLockRules() {
-                @Override
-                boolean refusesAtOnce() {
-                  return false;
-                }
-              },
+              Patch.of(
+                  FileLockTable.class,
+                  "refuseHopeless(place); forgetIfEmpty(place);",
+                  "forgetIfEmpty(place);"),
               "a cut takes the rest of the lock along",
-              new FileLockRules() {
-                @Override
-                LockedRanges noRanges() {
-                  return new LockedRanges() {
-                    @Override
+              Patch.of(
+                  InodeLocks.class,
+                  "new LockedRanges()",
+                  """
+                  new LockedRanges() {
                     public void clear(long start, long end) {
                       overlapping(start, end).forEach(p -> super.clear(p.start(), p.end()));
                     }
-                  };
-                }
-              },
+                  }"""),
               "readers do not keep a writer out",
-              new FileLockRules() {
-                @Override
-                boolean conflicts(boolean oneWrites, boolean otherWrites) {
-                  return oneWrites && otherWrites;
-                }
-              },
+              Patch.of(InodeLocks.class, "if (piece.write() ||", "if (piece.write() &&")
+                  .and("|| request.writes()); if (blocks)", "&& request.writes()); if (blocks)"),
               "an interrupted wait stays in the queue",
-              new FileLockRules() {
-                @Override
-                boolean cancelRemovesWaiter() {
-                  return false;
-                }
-              },
+              Patch.of(
+                  FileLockTable.class,
+                  "leave(wait); } operations.answer(session, operation, ErrorCode.INTERRUPTED);",
+                  "}"),
               "a late duplicate is executed",
-              new FileLockRules() {
-                @Override
-                boolean isOnce() {
-                  return false;
-                }
-              },
+              Patch.of(
+                  AnsweredOperations.class,
+                  "Answered before =",
+                  "if (true) return null; Answered before ="),
               "circles wait for ever",
-              new FileLockRules() {
-                @Override
-                boolean refusesCircles() {
-                  return false;
-                }
-              },
+              Patch.of(FileLockTable.class, "&& waits.closesCircle(there, request)", "&& false"),
               "the locks of a dead session stay",
-              new FileLockRules() {
-                @Override
-                boolean endTakesLocks() {
-                  return false;
-                }
-              }));
+              Patch.of(
+                  FileLockTable.class,
+                  "forgetRequests(session); takeAway(session, false);",
+                  "forgetRequests(session);")));
 
   @Test
   void tableDoesWhatTheModelDoes() {
     Map<ErrorCode, Integer> outcomes = new HashMap<>();
     long first = Long.getLong("seed", 1);
     for (long seed = first; seed < first + SEEDS; seed++) {
-      FileLockWorld world = new FileLockWorld(seed, FileLockRules.PRODUCTION);
+      FileLockWorld world = new FileLockWorld(seed);
       world.run(STEPS);
       world.outcomes().forEach((code, count) -> outcomes.merge(code, count, Integer::sum));
     }
@@ -105,26 +84,23 @@ class FileLockFuzzTest {
 
   @Test
   void everyMutantIsKilled() {
-    Map<String, Long> survivors = new TreeMap<>();
     MUTANTS.forEach(
-        (name, rules) -> {
-          long seeds = seedsUntilKilled(rules);
-          System.out.println(name + ": killed by seed " + seeds);
-          if (seeds == 0) {
-            survivors.put(name, seeds);
-          }
+        (name, mutant) -> {
+          String failure = mutant.call(FileLockFuzzTest::firstFailure);
+          assertThat(failure).as(name).isNotEmpty();
+          System.out.println(name + ": killed by " + failure.lines().findFirst().orElseThrow());
         });
-    assertThat(survivors).isEmpty();
   }
 
-  private static long seedsUntilKilled(FileLockRules rules) {
+  /** Empty if all seeds pass. */
+  private static String firstFailure() {
     for (long seed = 1; seed <= MUTANT_SEEDS_MAX; seed++) {
       try {
-        new FileLockWorld(seed, rules).run(STEPS);
+        new FileLockWorld(seed).run(STEPS);
       } catch (RuntimeException | Error killed) {
-        return seed;
+        return "seed " + seed + "\n" + killed;
       }
     }
-    return 0;
+    return "";
   }
 }

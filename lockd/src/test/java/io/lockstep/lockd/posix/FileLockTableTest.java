@@ -1,7 +1,6 @@
 package io.lockstep.lockd.posix;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.LockedRanges;
@@ -188,20 +187,19 @@ class FileLockTableTest {
 
   @Test
   void mutantThatGrantsInGraceIsSeen() {
-    FileLockTable mutant =
-        new FileLockTable(
-            LIMITS,
-            new FileLockRules() {
-              @Override
-              boolean waitsForGrace() {
-                return false;
-              }
-            });
-    mutant.onStarted(List.of(B), nowNs);
+    Patch.of(
+            FileLockTable.class,
+            "owesReport(request.session()) || (!granting && request.isLock())",
+            "false")
+        .run(() -> new FileLockTableTest().loseALockInGrace());
+  }
+
+  private void loseALockInGrace() {
+    table.onStarted(List.of(B), nowNs);
     LockRequest thief = request(A, Kind.WRITE, false, 0, 10);
-    mutant.onRequest(thief, nowNs);
+    table.onRequest(thief, nowNs);
     LockRequest held = request(B, Kind.WRITE, false, 0, 10);
-    assertThat(mutant.onReclaim(B, List.of(held), true, nowNs)).containsExactly(held);
+    assertThat(table.onReclaim(B, List.of(held), true, nowNs)).containsExactly(held);
   }
 
   @Test
@@ -372,24 +370,21 @@ class FileLockTableTest {
 
   @Test
   void mutantsOfTheHandoverAreCaught() {
-    List<FileLockRules> mutants =
+    List<Patch> mutants =
         List.of(
-            new FileLockRules() {
-              @Override
-              boolean keepsLocksForSuccessor() {
-                return false;
-              }
-            },
-            new FileLockRules() {
-              @Override
-              boolean freesUnreportedLocks() {
-                return false;
-              }
-            });
-    for (FileLockRules mutant : mutants) {
-      table = new FileLockTable(LIMITS, mutant);
-      assertThatThrownBy(this::locksOfAReplacedSessionWaitForItsSuccessorWhichKeepsWhatItReports)
-          .isInstanceOf(AssertionError.class);
+            Patch.of(
+                FileLockTable.class,
+                "boolean holdsLocks =",
+                "takeAway(session, false); boolean holdsLocks ="),
+            Patch.of(
+                FileLockTable.class,
+                ".forEach(former -> takeAway(former, false)); } return refused;",
+                "; } return refused;"));
+    for (Patch mutant : mutants) {
+      mutant.assertCaughtBy(
+          () ->
+              new FileLockTableTest()
+                  .locksOfAReplacedSessionWaitForItsSuccessorWhichKeepsWhatItReports());
     }
   }
 

@@ -52,10 +52,10 @@ final class FileLockWorld {
   private int step;
   private long nowNs;
 
-  FileLockWorld(long seed, FileLockRules rules) {
+  FileLockWorld(long seed) {
     this.seed = seed;
     this.random = new Random(seed);
-    this.table = new FileLockTable(FileLockLimits.of(Times.DEFAULT), rules);
+    this.table = new FileLockTable(FileLockLimits.of(Times.DEFAULT));
     table.onStarted(List.of(), 0);
   }
 

@@ -40,11 +40,9 @@ final class DelegationOperations {
   private static final int CHANGES_MAX = 512;
 
   private final Namespace namespace;
-  private final DelegationRules rules;
 
-  DelegationOperations(Namespace namespace, DelegationRules rules) {
+  DelegationOperations(Namespace namespace) {
     this.namespace = namespace;
-    this.rules = rules;
   }
 
   /**
@@ -60,7 +58,7 @@ final class DelegationOperations {
         found.add(held);
       }
     }
-    return rules.recallsFirst() ? found : List.of();
+    return found;
   }
 
   /** A change that has passed the delegations of estates ends them. Reading is no change (P32). */
@@ -135,7 +133,7 @@ final class DelegationOperations {
           late && removesNewerBytes(state, change.getRemoveEntry())
               ? ErrorCode.CONFLICT
               : apply(state, operation, change);
-      if (!code.isOk() && rules.stopsAtARefusal()) {
+      if (!code.isOk()) {
         return Replies.failure(
             ErrorCode.BAD_REQUEST,
             "change "

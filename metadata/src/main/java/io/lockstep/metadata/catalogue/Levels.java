@@ -16,14 +16,14 @@ import java.util.Optional;
 /**
  * Keeps the feature level of the cluster at or below what each registered storage daemon and each
  * open session knows (P19). The log decides both the raise and the arrival of a process, so their
- * order does not matter. Not final, so that a test can change one decision. Immutable.
+ * order does not matter. Immutable.
  */
-public class Levels {
+public final class Levels {
   public static final Levels PRODUCTION = new Levels();
 
   private static final int NAMED_MAX = 20;
 
-  Levels() {}
+  private Levels() {}
 
   /** Describes each storage daemon and mount that does not know {@code level}. */
   public List<String> behind(Catalogue catalogue, int level) {
@@ -73,7 +73,7 @@ public class Levels {
   }
 
   /** Whether a storage daemon or a mount that reports this {@link Build} may take part. */
-  Reply admit(Catalogue catalogue, String reported) {
+  static Reply admit(Catalogue catalogue, String reported) {
     int level = catalogue.level();
     int known = Build.parse(reported).level();
     return known >= level

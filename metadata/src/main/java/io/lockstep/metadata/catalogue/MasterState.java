@@ -52,7 +52,6 @@ public final class MasterState {
   private final IdentityOperations identities;
   private final DelegationOperations delegations;
   private final SessionOperations sessions;
-  private final Levels levels;
   private final ReplicaCounts counts;
 
   public MasterState(Namespace namespace) {
@@ -60,36 +59,15 @@ public final class MasterState {
   }
 
   public MasterState(Namespace namespace, PlacementRules placement) {
-    this(
-        namespace,
-        IdentityRules.PRODUCTION,
-        SuccessorRules.PRODUCTION,
-        DelegationRules.PRODUCTION,
-        Levels.PRODUCTION,
-        placement);
+    this(namespace, IdentityRules.PRODUCTION, placement);
   }
 
-  MasterState(
-      Namespace namespace,
-      IdentityRules rules,
-      SuccessorRules successors,
-      DelegationRules delegating) {
-    this(namespace, rules, successors, delegating, Levels.PRODUCTION, PlacementRules.PRODUCTION);
-  }
-
-  MasterState(
-      Namespace namespace,
-      IdentityRules rules,
-      SuccessorRules successors,
-      DelegationRules delegating,
-      Levels levels,
-      PlacementRules placement) {
+  MasterState(Namespace namespace, IdentityRules rules, PlacementRules placement) {
     this.counts = new ReplicaCounts(placement);
-    this.levels = levels;
     this.namespace = namespace;
     this.identities = new IdentityOperations(rules);
-    this.sessions = new SessionOperations(identities, levels, successors);
-    this.delegations = new DelegationOperations(namespace, delegating);
+    this.sessions = new SessionOperations(identities);
+    this.delegations = new DelegationOperations(namespace);
     this.volumes = new VolumeOperations(namespace);
     this.snapshots = new SnapshotOperations(namespace);
     this.reverts = new RevertOperations(namespace);
@@ -158,7 +136,7 @@ public final class MasterState {
         state.put(Keys.of(Tables.HEAL_RATE), Keys.numbers(rate));
         yield Replies.OK;
       }
-      case RAISE_LEVEL -> levels.raise(state, operation.getRaiseLevel().getLevel());
+      case RAISE_LEVEL -> Levels.PRODUCTION.raise(state, operation.getRaiseLevel().getLevel());
       case ADD_SET -> SetOperations.add(state, operation.getAddSet());
       case PUBLISH_SET -> SetOperations.publish(state, operation.getPublishSet());
       case DROP_SET -> SetOperations.drop(state, operation.getDropSet());
@@ -282,7 +260,7 @@ public final class MasterState {
   }
 
   private Reply registerDaemon(KvTransaction state, DaemonRecord daemon, long index) {
-    Reply admitted = levels.admit(new Catalogue(state), daemon.getVersion());
+    Reply admitted = Levels.admit(new Catalogue(state), daemon.getVersion());
     if (!Replies.isOk(admitted)) {
       return admitted;
     }

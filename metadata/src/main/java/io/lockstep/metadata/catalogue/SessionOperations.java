@@ -17,13 +17,9 @@ import org.jspecify.annotations.Nullable;
 /** Opens and ends sessions in the log. Immutable. */
 final class SessionOperations {
   private final IdentityOperations identities;
-  private final Levels levels;
-  private final SuccessorRules successors;
 
-  SessionOperations(IdentityOperations identities, Levels levels, SuccessorRules successors) {
+  SessionOperations(IdentityOperations identities) {
     this.identities = identities;
-    this.levels = levels;
-    this.successors = successors;
   }
 
   Reply open(KvTransaction state, OpenSession open, long nowNs) {
@@ -38,7 +34,7 @@ final class SessionOperations {
       checked = RevertOperations.checkMount(catalogue.snapshots(volume.getVolume()), open);
     }
     if (Replies.isOk(checked)) {
-      checked = levels.admit(catalogue, open.getVersion());
+      checked = Levels.admit(catalogue, open.getVersion());
     }
     if (Replies.isOk(checked)) {
       checked = VolumeAcls.checkMount(volume, open);
@@ -129,12 +125,7 @@ final class SessionOperations {
       return next.toBuilder().setOrigin(next.getSession()).build();
     }
     long lastSequence = Answers.copy(state, former.getSession(), next.getSession());
-    if (!successors.getsAnswers()) {
-      Answers.forget(state, next.getSession());
-    }
-    if (successors.endsPredecessor()) {
-      endSession(state, former.getSession());
-    }
+    endSession(state, former.getSession());
     return next.toBuilder()
         .setReplaced(former.getSession())
         .setOrigin(former.getOrigin())

@@ -41,7 +41,6 @@ public final class Cloning {
   private final SnapshotView view;
   private final Inode formerRoot;
   private final Timestamp now;
-  private final SnapshotRules rules;
 
   /** The copies that this step has begun. */
   private final List<FileCopy> copies = new ArrayList<>();
@@ -52,19 +51,12 @@ public final class Cloning {
   /**
    * @param root of the volume of the snapshot
    */
-  Cloning(
-      KvTransaction state,
-      CloneRecord clone,
-      SnapshotView view,
-      long root,
-      Timestamp now,
-      SnapshotRules rules) {
+  Cloning(KvTransaction state, CloneRecord clone, SnapshotView view, long root, Timestamp now) {
     this.state = state;
     this.clone = clone.toBuilder();
     this.view = view;
     this.formerRoot = new Rows(view).inode(root);
     this.now = now;
-    this.rules = rules;
   }
 
   /** Whether the clone has begun and not ended. */
@@ -240,7 +232,8 @@ public final class Cloning {
       return false;
     }
     long source = view.objectOf(new Rows(view).inode(copy.getFile()).attributes());
-    return rules.usesCopy(begun.getObject() == copy.getTo(), source == copy.getFrom());
+    // The copy may have been given up, or its source written or deleted while it was copied.
+    return begun.getObject() == copy.getTo() && source == copy.getFrom();
   }
 
   /** Gives a twin everything but its names. The xattrs of one inode are limited. */

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.namespace;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.core.SegmentRules;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.wire.Convert;
@@ -147,7 +146,7 @@ final class FoundObjects {
    * leaves a hole, because a deleted object takes no write (P15).
    */
   private void onSegment(Inode segment, Item item, long formerBytes) {
-    segments.onReported(segment, formerBytes, SegmentRules.PRODUCTION);
+    segments.onReported(segment, formerBytes);
     Rows.Link link = change.rows().firstLink(segment.id());
     Inode file = link == null ? null : change.inode(link.directory());
     if (file != null && !item.hasToken()) {

@@ -32,27 +32,23 @@ final class KeptObjects {
   private final KvTransaction state;
   private final List<SnapshotRecord> snapshots;
   private final Timestamp now;
-  private final SnapshotRules rules;
 
   /**
    * @param snapshots of the volume of the files, oldest first
    */
-  KeptObjects(
-      KvTransaction state, List<SnapshotRecord> snapshots, Timestamp now, SnapshotRules rules) {
+  KeptObjects(KvTransaction state, List<SnapshotRecord> snapshots, Timestamp now) {
     this.state = state;
     this.snapshots = snapshots;
     this.now = now;
-    this.rules = rules;
   }
 
   /** The newest snapshot that needs the present bytes of the file; 0 = none does. */
-  static long wantedBy(
-      KvReader state, List<SnapshotRecord> snapshots, long inode, SnapshotRules rules) {
+  static long wantedBy(KvReader state, List<SnapshotRecord> snapshots, long inode) {
     byte[] asOf = state.get(KeyLayout.inode(inode));
     for (int i = snapshots.size() - 1; i >= 0; i--) {
       long snapshot = snapshots.get(i).getSnapshot();
       KeptObjectRecord kept = object(state, snapshot, inode);
-      if (inode > snapshot || (kept != null && rules.isKept(kept))) {
+      if (inode > snapshot || (kept != null && kept.getWhole())) {
         return 0;
       }
       byte[] row = state.get(KeptRows.key(snapshot, KeyLayout.inode(inode)));
@@ -60,11 +56,8 @@ final class KeptObjects {
       boolean named =
           asOf != null
               && new Rows(new SnapshotView(state, snapshots, snapshot)).isNamed(Inode.decode(asOf));
-      if (named && !SnapshotRules.isDeleting(snapshots.get(i))) {
+      if (named && !KeptRows.isDeleting(snapshots.get(i))) {
         return snapshot;
-      }
-      if (!rules.asksOlder()) {
-        return 0;
       }
     }
     return 0;
@@ -73,7 +66,7 @@ final class KeptObjects {
   /** Begins or repeats the copy of a file. See {@code KeepObject}. */
   KeepObjectReply keep(long id) {
     Inode inode = new Rows(state).inode(id);
-    long wanted = inode == null ? 0 : wantedBy(state, snapshots, id, rules);
+    long wanted = inode == null ? 0 : wantedBy(state, snapshots, id);
     if (wanted == 0 || inode.size() == 0) {
       giveUpCopy(id);
       if (wanted != 0) {
@@ -101,7 +94,7 @@ final class KeptObjects {
     if (from == 0 || object(state, from, id).getObject() != object) {
       return;
     }
-    long wanted = wantedBy(state, snapshots, id, rules);
+    long wanted = wantedBy(state, snapshots, id);
     if (wanted == 0 || !whole) {
       giveUpCopy(id);
       return;
@@ -118,8 +111,8 @@ final class KeptObjects {
   boolean takeOver(Inode orphan) {
     giveUpCopy(orphan.id());
     long wanted = 0;
-    if (orphan.isRegular() && rules.takesOver()) {
-      wanted = wantedBy(state, snapshots, orphan.id(), rules);
+    if (orphan.isRegular()) {
+      wanted = wantedBy(state, snapshots, orphan.id());
     }
     if (wanted == 0) {
       return false;

@@ -45,17 +45,20 @@ final class KeptRows implements KvTransaction {
    *
    * @param snapshots of the volume, oldest first
    */
-  static KvTransaction over(
-      KvTransaction state, List<SnapshotRecord> snapshots, SnapshotRules rules) {
+  static KvTransaction over(KvTransaction state, List<SnapshotRecord> snapshots) {
     int newest = snapshots.size() - 1;
-    while (newest >= 0 && !rules.mayKeepFor(snapshots.get(newest))) {
+    while (newest >= 0 && isDeleting(snapshots.get(newest))) {
       newest--;
     }
     if (newest < 0) {
       return state;
     }
-    int end = rules.countsDeleting() ? snapshots.size() : newest + 1;
-    return new KeptRows(state, ids(snapshots.subList(newest, end)));
+    // An older snapshot still reads the rows of newer ones that are being deleted.
+    return new KeptRows(state, ids(snapshots.subList(newest, snapshots.size())));
+  }
+
+  static boolean isDeleting(SnapshotRecord snapshot) {
+    return snapshot.getState() == SnapshotRecord.State.DELETING;
   }
 
   /**

@@ -3,7 +3,6 @@ package io.lockstep.metadata.namespace;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.SegmentRules;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -74,23 +73,6 @@ public final class Namespace {
           Request.BodyCase.SET_XATTR,
           Request.BodyCase.REMOVE_XATTR);
 
-  private final SnapshotRules rules;
-  private final SegmentRules segmentRules;
-
-  public Namespace() {
-    this(SnapshotRules.PRODUCTION);
-  }
-
-  public Namespace(SegmentRules segmentRules) {
-    this.rules = SnapshotRules.PRODUCTION;
-    this.segmentRules = segmentRules;
-  }
-
-  Namespace(SnapshotRules rules) {
-    this.rules = rules;
-    this.segmentRules = SegmentRules.PRODUCTION;
-  }
-
   /** Whether {@link #query} serves this request. */
   public static boolean isQuery(Request request) {
     return QUERIES.contains(request.getBodyCase());
@@ -134,7 +116,7 @@ public final class Namespace {
       case REMOVE_ENTRY -> Removal.remove(change, request.getRemoveEntry());
       case RENAME_ENTRY -> new Renaming(change, request.getRenameEntry()).rename();
       case SET_ATTRIBUTES -> setAttributes(change, request.getSetAttributes());
-      case REFRESH_INODES -> Refresh.refresh(change, request.getRefreshInodes(), segmentRules);
+      case REFRESH_INODES -> Refresh.refresh(change, request.getRefreshInodes());
       case ADD_SEGMENT -> new Segments(change).add(request.getAddSegment(), stamp.set());
       case MARK_READ -> markRead(change, request.getMarkRead().getInodesList());
       case SET_XATTR -> Xattrs.set(change, request.getSetXattr());
@@ -212,7 +194,7 @@ public final class Namespace {
   /** The segment on whose size that of the file depends, or null (P26). */
   public @Nullable Attributes tail(KvReader state, Attributes file) {
     Dentry entry = new SegmentRows(state).at(file.getInode(), file.getLayout().getTail());
-    return entry == null || !segmentRules.awaitsTail() ? null : attributes(state, entry.inode());
+    return entry == null ? null : attributes(state, entry.inode());
   }
 
   /** The inode by which people know an object: for a segment, that of its file. */
@@ -274,7 +256,7 @@ public final class Namespace {
    */
   public Collected collect(
       KvTransaction transaction, long inode, List<SnapshotRecord> snapshots, long nowNs) {
-    return Orphans.collect(transaction, inode, snapshots, Timestamps.ofWall(nowNs), rules);
+    return Orphans.collect(transaction, inode, snapshots, Timestamps.ofWall(nowNs));
   }
 
   /** The first file above {@code afterInode} that may have cut segments to drop; 0 = none (P26). */
@@ -294,7 +276,7 @@ public final class Namespace {
 
   /** The transaction to change the names of the volume with: it keeps what snapshots need. */
   public KvTransaction keeping(KvTransaction transaction, List<SnapshotRecord> snapshots) {
-    return KeptRows.over(transaction, snapshots, rules);
+    return KeptRows.over(transaction, snapshots);
   }
 
   /** Whether only a snapshot has this object, so that nobody may write it ever again. */
@@ -305,7 +287,7 @@ public final class Namespace {
 
   /** Whether a snapshot needs the present bytes of the file, so that they must be kept first. */
   public boolean isWanted(KvReader state, List<SnapshotRecord> snapshots, long inode) {
-    return KeptObjects.wantedBy(state, snapshots, inode, rules) != 0;
+    return KeptObjects.wantedBy(state, snapshots, inode) != 0;
   }
 
   /** Whether this object is a copy for a snapshot that is not whole, so that nobody reads it. */
@@ -326,7 +308,7 @@ public final class Namespace {
   /** Begins to keep the bytes of a file. Names the object that must become a copy of it, if any. */
   public KeepObjectReply keepObject(
       KvTransaction transaction, List<SnapshotRecord> snapshots, long inode, long nowNs) {
-    return new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs), rules).keep(inode);
+    return new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs)).keep(inode);
   }
 
   /**
@@ -341,8 +323,7 @@ public final class Namespace {
       long object,
       boolean whole,
       long nowNs) {
-    new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs), rules)
-        .kept(inode, object, whole);
+    new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs)).kept(inode, object, whole);
   }
 
   /** Removes some of what is kept for a snapshot that is being deleted. Returns whether more is. */
@@ -352,14 +333,13 @@ public final class Namespace {
       long snapshot,
       int rowsMax,
       long nowNs) {
-    return new Pruning(transaction, snapshots, snapshot, Timestamps.ofWall(nowNs), rules)
-        .step(rowsMax);
+    return new Pruning(transaction, snapshots, snapshot, Timestamps.ofWall(nowNs)).step(rowsMax);
   }
 
   /** Continues a revert where its record says. */
   public Reverting reverting(
       KvTransaction transaction, long volume, VolumeSnapshotsRecord snapshots, long nowNs) {
-    return new Reverting(transaction, volume, snapshots, Timestamps.ofWall(nowNs), rules);
+    return new Reverting(transaction, volume, snapshots, Timestamps.ofWall(nowNs));
   }
 
   /**
@@ -374,7 +354,7 @@ public final class Namespace {
       long root,
       long nowNs) {
     SnapshotView view = new SnapshotView(transaction, snapshots, clone.getSnapshot());
-    return new Cloning(transaction, clone, view, root, Timestamps.ofWall(nowNs), rules);
+    return new Cloning(transaction, clone, view, root, Timestamps.ofWall(nowNs));
   }
 
   /**

@@ -19,23 +19,16 @@ final class Pruning {
   private final long before;
 
   private final Timestamp now;
-  private final SnapshotRules rules;
 
   /**
    * @param snapshots of the volume, oldest first
    */
-  Pruning(
-      KvTransaction state,
-      List<SnapshotRecord> snapshots,
-      long snapshot,
-      Timestamp now,
-      SnapshotRules rules) {
+  Pruning(KvTransaction state, List<SnapshotRecord> snapshots, long snapshot, Timestamp now) {
     this.state = state;
     this.snapshot = snapshot;
     this.before =
         KeptRows.ids(snapshots).stream().filter(id -> id < snapshot).reduce(0L, Math::max);
     this.now = now;
-    this.rules = rules;
   }
 
   /** Returns whether rows are left. */
@@ -51,7 +44,7 @@ final class Pruning {
     byte[] key = KeptRows.keyIn(row);
     state.delete(row);
     boolean older = before != 0 && Keys.number(key, Keys.FIRST_ID) < before;
-    if (older && rules.passesOn(state.get(KeptRows.key(before, key)) != null)) {
+    if (older && state.get(KeptRows.key(before, key)) == null) {
       state.put(KeptRows.key(before, key), value);
     } else if (key[0] == KeyLayout.OBJECT) {
       KeptObjects.release(state, KeptRows.decodeObject(KeptRows.decode(value)), now);

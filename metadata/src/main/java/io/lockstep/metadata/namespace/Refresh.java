@@ -3,7 +3,6 @@ package io.lockstep.metadata.namespace;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
-import io.lockstep.core.SegmentRules;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.wire.Convert;
@@ -21,7 +20,7 @@ final class Refresh {
   private Refresh() {}
 
   /** Applies all updates, or none if one is malformed. Skips old tokens and deleted inodes. */
-  static Reply refresh(Change change, RefreshInodes asked, SegmentRules rules) {
+  static Reply refresh(Change change, RefreshInodes asked) {
     for (Update update : asked.getUpdatesList()) {
       if (!isValid(update)) {
         return CommonReplies.refused(
@@ -36,7 +35,7 @@ final class Refresh {
         long formerBytes = inode.objectBytes();
         take(change, inode, outlivesCopy(inode, update) ? keepingTimes(inode, update) : update);
         if (inode.isSegment()) {
-          new Segments(change).onReported(inode, formerBytes, rules);
+          new Segments(change).onReported(inode, formerBytes);
         }
       }
     }

@@ -24,15 +24,12 @@ final class Replacements {
   private final long snapshot;
   private final SnapshotView view;
   private final Timestamp now;
-  private final SnapshotRules rules;
 
-  Replacements(
-      KvTransaction state, long snapshot, SnapshotView view, Timestamp now, SnapshotRules rules) {
+  Replacements(KvTransaction state, long snapshot, SnapshotView view, Timestamp now) {
     this.state = state;
     this.snapshot = snapshot;
     this.view = view;
     this.now = now;
-    this.rules = rules;
   }
 
   /** The replacement of a file, or null. */
@@ -69,7 +66,9 @@ final class Replacements {
     }
     Inode present = new Rows(state).inode(id);
     KeptObjectRecord kept = KeptRows.decodeObject(view.get(KeyLayout.object(id)));
-    return rules.replaces(kept != null && kept.getWhole(), present == null || present.isDead());
+    boolean written = kept != null && kept.getWhole();
+    boolean deleted = present == null || present.isDead();
+    return written || deleted;
   }
 
   /** Begins a try to copy the file, and gives up the one before. */
@@ -96,7 +95,8 @@ final class Replacements {
       return false;
     }
     long source = view.objectOf(new Rows(view).inode(copy.getFile()).attributes());
-    if (!rules.usesCopy(begun.getObject() == copy.getTo(), source == copy.getFrom())) {
+    // The copy may have been given up, or its source written or deleted while it was copied.
+    if (begun.getObject() != copy.getTo() || source != copy.getFrom()) {
       return false;
     }
     state.put(KeyLayout.setIndex(copy.getSet(), begun.getObject()), KeyLayout.NOTHING);

@@ -47,27 +47,19 @@ public final class Reverting {
   private final SnapshotView view;
   private final Replacements replacements;
   private final Timestamp now;
-  private final SnapshotRules rules;
 
   /** The copies that this step has begun, by file. */
   private final Map<Long, FileCopy> copies = new TreeMap<>();
 
   private int rowsLeft;
 
-  Reverting(
-      KvTransaction state,
-      long volume,
-      VolumeSnapshotsRecord all,
-      Timestamp now,
-      SnapshotRules rules) {
-    this.state =
-        rules.revertKeepsRows() ? KeptRows.over(state, all.getSnapshotsList(), rules) : state;
+  Reverting(KvTransaction state, long volume, VolumeSnapshotsRecord all, Timestamp now) {
+    this.state = KeptRows.over(state, all.getSnapshotsList());
     this.volume = volume;
     this.revert = all.getRevert().toBuilder();
     this.view = new SnapshotView(state, all.getSnapshotsList(), revert.getSnapshot());
-    this.replacements = new Replacements(state, revert.getSnapshot(), view, now, rules);
+    this.replacements = new Replacements(state, revert.getSnapshot(), view, now);
     this.now = now;
-    this.rules = rules;
   }
 
   /** Whether the revert has begun and not ended. */
@@ -102,7 +94,7 @@ public final class Reverting {
       for (long file : replacements.files(0, Integer.MAX_VALUE)) {
         long object = replacements.of(file).getObject();
         replacements.discard(file);
-        Orphans.collect(state, object, List.of(), now, rules);
+        Orphans.collect(state, object, List.of(), now);
       }
       fail("the master was restored from a backup");
     }

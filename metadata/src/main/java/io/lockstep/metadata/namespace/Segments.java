@@ -2,7 +2,6 @@ package io.lockstep.metadata.namespace;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
-import io.lockstep.core.SegmentRules;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.wire.Convert;
@@ -166,7 +165,7 @@ final class Segments {
    *
    * @param formerBytes what its object had before
    */
-  void onReported(Inode segment, long formerBytes, SegmentRules rules) {
+  void onReported(Inode segment, long formerBytes) {
     Rows.Link link = segment.isDead() ? null : change.rows().firstLink(segment.id());
     Inode file = link == null ? null : change.inode(link.directory());
     if (file == null || !file.hasLayout()) {
@@ -176,14 +175,13 @@ final class Segments {
     if (file.layout().getTail() == SegmentRows.offset(link.name())) {
       file.change().getLayoutBuilder().setTailSize(segment.size());
     }
-    if (rules.countsChanges() && change.level() >= FeatureLevel.FOURTH) {
+    if (change.level() >= FeatureLevel.FOURTH) {
       TokenMessage writer = Convert.message(WriterTokens.of(segment.attributes()));
       WriterTokens.set(file.change(), file.change().getSizeToken(), writer);
     }
-    if (rules.countsChanges()) {
-      file.change().getLayoutBuilder().setChanges(file.layout().getChanges() + 1);
-      passTimes(segment.attributes(), file);
-    }
+    // Backups and diffs must see that the file has changed.
+    file.change().getLayoutBuilder().setChanges(file.layout().getChanges() + 1);
+    passTimes(segment.attributes(), file);
   }
 
   /**

@@ -56,7 +56,7 @@ public final class SnapshotSpace {
       if (file > id || state.get(KeptRows.key(id, KeyLayout.object(file))) != null) {
         return false;
       }
-      if (!SnapshotRules.isDeleting(older.get(i))) {
+      if (!KeptRows.isDeleting(older.get(i))) {
         return true;
       }
     }

@@ -206,7 +206,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       AgentThread.FailureHandler failures)
       throws IOException {
     this.build = Build.current(options.version());
-    this.namespace = new Namespace(keeperRules.sizes().segments());
+    this.namespace = new Namespace();
     this.withholdsNames = keeperRules.withholdsNames();
     this.state = new MasterState(namespace, keeperRules.placement());
     this.agents = agents;

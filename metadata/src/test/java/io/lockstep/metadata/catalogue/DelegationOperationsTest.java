@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
@@ -38,7 +39,7 @@ import org.junit.jupiter.api.Test;
 /** What the log allows the holder of a delegation, and what it allows others (P18). */
 class DelegationOperationsTest {
   private final MemoryKvStore store = new MemoryKvStore();
-  private MasterState state = new MasterState(new Namespace());
+  private final MasterState state = new MasterState(new Namespace());
   private long index;
   private long sequence;
   private long volume;
@@ -160,21 +161,17 @@ class DelegationOperationsTest {
     assertThat(exists(0)).isFalse();
   }
 
-  private void mutate(DelegationRules mutant) {
-    state =
-        new MasterState(
-            new Namespace(), IdentityRules.PRODUCTION, SuccessorRules.PRODUCTION, mutant);
-  }
-
   @Test
   void executingBeforeTheRecallIsCaught() {
-    mutate(
-        new DelegationRules() {
-          @Override
-          boolean recallsFirst() {
-            return false;
-          }
-        });
+    Patch.of(
+            DelegationOperations.class,
+            "found.add(held); } } return found;",
+            "} } return List.of();")
+        .run(() -> new DelegationOperationsTest().loseAConfirmedName());
+  }
+
+  private void loseAConfirmedName() {
+    delegateTheRoot();
     Reply theirs = apply(of(other, Request.newBuilder().setCreateInode(mkdir("x"))));
     assertThat(theirs.getCreateInode().getCreated()).isTrue();
     assertThat(send(holder, made("x", 0)))
@@ -207,13 +204,12 @@ class DelegationOperationsTest {
 
   @Test
   void goingOnAfterARefusalIsCaught() {
-    mutate(
-        new DelegationRules() {
-          @Override
-          boolean stopsAtARefusal() {
-            return false;
-          }
-        });
+    Patch.of(DelegationOperations.class, "change); if (!code.isOk())", "change); if (false)")
+        .run(() -> new DelegationOperationsTest().leaveAGapInABatch());
+  }
+
+  private void leaveAGapInABatch() {
+    delegateTheRoot();
     send(holder, made("x", 0), made("x", 1), made("y", 2));
     assertThat(List.of(exists(0), exists(1), exists(2))).containsExactly(true, false, true);
   }

@@ -47,9 +47,7 @@ class IdentityOperationsTest {
     long index;
 
     Cluster(IdentityRules rules) {
-      state =
-          new MasterState(
-              new Namespace(), rules, SuccessorRules.PRODUCTION, DelegationRules.PRODUCTION);
+      state = new MasterState(new Namespace(), rules, PlacementRules.PRODUCTION);
       ok(LogOperation.newBuilder().setSetAuthority(authority("a")));
     }
 

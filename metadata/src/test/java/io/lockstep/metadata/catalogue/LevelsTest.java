@@ -1,10 +1,10 @@
 package io.lockstep.metadata.catalogue;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
@@ -15,9 +15,7 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.VolumeRecord;
-import java.util.List;
 import java.util.UUID;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -33,10 +31,8 @@ class LevelsTest {
   }
 
   private final MemoryKvStore store = new MemoryKvStore();
-  private Levels levels = Levels.PRODUCTION;
 
-  @BeforeEach
-  void addVolume() {
+  LevelsTest() {
     try (KvStore.Batch batch = store.begin()) {
       Catalogue.put(
           batch,
@@ -50,14 +46,7 @@ class LevelsTest {
   }
 
   private Reply log(LogOperation.Builder operation) {
-    MasterState state =
-        new MasterState(
-            new Namespace(),
-            IdentityRules.PRODUCTION,
-            SuccessorRules.PRODUCTION,
-            DelegationRules.PRODUCTION,
-            levels,
-            PlacementRules.PRODUCTION);
+    MasterState state = new MasterState(new Namespace());
     try (KvStore.Batch batch = store.begin()) {
       Reply reply =
           state.apply(batch, LogEntry.newBuilder().addOperations(operation).build(), 1).get(0);
@@ -126,28 +115,27 @@ class LevelsTest {
   @ParameterizedTest
   @EnumSource
   void trustingTheCheckOfTheLeaderIsCaught(Kind kind) {
-    levels =
-        new Levels() {
-          @Override
-          public List<String> behind(Catalogue catalogue, int level) {
-            return List.of();
-          }
-        };
-    assertThatThrownBy(() -> olderProcessPreventsTheRaiseUntilItIsReplaced(kind))
-        .hasMessageContaining("beside an older process");
+    Patch mutant =
+        Patch.of(
+            Levels.class,
+            "behind(Catalogue catalogue, int level) {",
+            "behind(Catalogue catalogue, int level) { if (true) return List.of();");
+    assertThat(
+            mutant.assertCaughtBy(
+                () -> new LevelsTest().olderProcessPreventsTheRaiseUntilItIsReplaced(kind)))
+        .contains("beside an older process");
   }
 
   @ParameterizedTest
   @EnumSource
   void admittingAnyVersionIsCaught(Kind kind) {
-    levels =
-        new Levels() {
-          @Override
-          Reply admit(Catalogue catalogue, String reported) {
-            return Replies.OK;
-          }
-        };
-    assertThatThrownBy(() -> olderProcessIsRefusedAfterTheRaise(kind))
-        .hasMessageContaining("WRONG_VERSION");
+    Patch mutant =
+        Patch.of(
+            Levels.class,
+            "admit(Catalogue catalogue, String reported) {",
+            "admit(Catalogue catalogue, String reported) { if (true) return Replies.OK;");
+    assertThat(
+            mutant.assertCaughtBy(() -> new LevelsTest().olderProcessIsRefusedAfterTheRaise(kind)))
+        .contains("WRONG_VERSION");
   }
 }

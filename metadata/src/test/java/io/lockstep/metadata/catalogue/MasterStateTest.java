@@ -1,12 +1,12 @@
 package io.lockstep.metadata.catalogue;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Test;
 
 class MasterStateTest {
   private final MemoryKvStore store = new MemoryKvStore();
-  private MasterState state = new MasterState(new Namespace());
+  private final MasterState state = new MasterState(new Namespace());
   private long index;
 
   private List<Reply> apply(LogOperation.Builder... operations) {
@@ -386,34 +386,21 @@ class MasterStateTest {
                     .setPredecessors(predecessors)));
   }
 
-  private void assertCaught(SuccessorRules mutant) {
-    state =
-        new MasterState(
-            new Namespace(), IdentityRules.PRODUCTION, mutant, DelegationRules.PRODUCTION);
-    assertThatThrownBy(this::successorEndsTheSessionOfItsMountAndGetsItsAnswers)
-        .isInstanceOf(AssertionError.class);
-  }
-
   @Test
   void mutantThatLeavesTheFormerSessionOpenIsCaught() {
-    assertCaught(
-        new SuccessorRules() {
-          @Override
-          boolean endsPredecessor() {
-            return false;
-          }
-        });
+    Patch.of(SessionOperations.class, "endSession(state, former.getSession());", "")
+        .assertCaughtBy(
+            () -> new MasterStateTest().successorEndsTheSessionOfItsMountAndGetsItsAnswers());
   }
 
   @Test
   void mutantThatDropsTheAnswersOfTheFormerSessionIsCaught() {
-    assertCaught(
-        new SuccessorRules() {
-          @Override
-          boolean getsAnswers() {
-            return false;
-          }
-        });
+    Patch.of(
+            SessionOperations.class,
+            "endSession(state, former.getSession());",
+            "Answers.forget(state, next.getSession()); endSession(state, former.getSession());")
+        .assertCaughtBy(
+            () -> new MasterStateTest().successorEndsTheSessionOfItsMountAndGetsItsAnswers());
   }
 
   @Test

@@ -26,7 +26,7 @@ class AclsTest {
   private static final String MASK = "10000400ffffffff";
   private static final String OTHERS = "20000000ffffffff";
 
-  private final LoggedVolume volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+  private final LoggedVolume volume = new LoggedVolume();
 
   @BeforeEach
   void raiseLevel() {

@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class BackupRecordsTest {
-  private final LoggedVolume volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+  private final LoggedVolume volume = new LoggedVolume();
 
   private List<BackupRow> note(String target, NoteBackup.Builder note) {
     Tree.ok(

@@ -3,6 +3,7 @@ package io.lockstep.metadata.namespace;
 import static io.lockstep.metadata.namespace.LoggedVolume.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.AdvanceClone;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CloneRecord.Phase;
@@ -27,19 +28,17 @@ final class CloningFuzzTest {
   private static final int SEEDS = Integer.getInteger("seeds", 2);
   private static final int ROUNDS = 10;
 
-  /** One decision of {@link SnapshotRules} changed. */
   enum Mutant {
-    USES_THE_COPY_OF_AN_EARLIER_TRY,
-    USES_THE_COPY_OF_A_FILE_THAT_WAS_WRITTEN_MEANWHILE
-  }
+    USES_THE_COPY_OF_AN_EARLIER_TRY(
+        Patch.of(Cloning.class, "begun.getObject() == copy.getTo()", "true")),
+    USES_THE_COPY_OF_A_FILE_THAT_WAS_WRITTEN_MEANWHILE(
+        Patch.of(Cloning.class, "source == copy.getFrom()", "true"));
 
-  private static SnapshotRules rules(Mutant mutant) {
-    return new SnapshotRules() {
-      @Override
-      boolean usesCopy(boolean newestTry, boolean sameSource) {
-        return mutant == Mutant.USES_THE_COPY_OF_AN_EARLIER_TRY ? sameSource : newestTry;
-      }
-    };
+    private final Patch patch;
+
+    Mutant(Patch patch) {
+      this.patch = patch;
+    }
   }
 
   @Test
@@ -48,7 +47,7 @@ final class CloningFuzzTest {
     Set<Phase> met = EnumSet.of(Phase.NONE, Phase.UNRECOGNIZED);
     for (long seed = first; seed < first + SEEDS; seed++) {
       System.out.println("CloningFuzzTest seed " + seed);
-      met.addAll(new CloneRun(seed, SnapshotRules.PRODUCTION).run());
+      met.addAll(new CloneRun(seed).run());
     }
     assertThat(met).contains(Phase.values());
   }
@@ -57,8 +56,9 @@ final class CloningFuzzTest {
   @EnumSource(Mutant.class)
   void aTestKillsEachMutant(Mutant mutant) {
     for (long seed = 1; seed <= 10; seed++) {
+      long tried = seed;
       try {
-        new CloneRun(seed, rules(mutant)).run();
+        mutant.patch.run(() -> new CloneRun(tried).run());
       } catch (AssertionError e) {
         System.out.println(mutant + " dies with seed " + seed);
         return;
@@ -75,8 +75,8 @@ final class CloningFuzzTest {
     /** The manifests of the clones that were made, by name. */
     private final Map<String, Map<String, List<Object>>> clones = new HashMap<>();
 
-    CloneRun(long seed, SnapshotRules rules) {
-      super(seed, rules);
+    CloneRun(long seed) {
+      super(seed);
       otherRoot = volume.addVolume("other").getRoot();
     }
 

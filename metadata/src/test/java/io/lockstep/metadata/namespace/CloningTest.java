@@ -32,7 +32,7 @@ class CloningTest {
 
   @BeforeEach
   void makeASnapshot() {
-    volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+    volume = new LoggedVolume();
     volume.file("untouched", 1);
     long written = volume.file("written", 20);
     volume.create(volume.create(volume.root, "d", FileType.DIRECTORY), "e", FileType.REGULAR);
@@ -63,7 +63,7 @@ class CloningTest {
 
   @Test
   void cloneKeepsFlagsAndCanBeDeletedAllTheSame() {
-    volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+    volume = new LoggedVolume();
     volume.setFlags(volume.file("log", 1), InodeFlags.APPEND_ONLY);
     volume.setFlags(volume.root, InodeFlags.IMMUTABLE);
     snapshot = volume.snapshot("s");

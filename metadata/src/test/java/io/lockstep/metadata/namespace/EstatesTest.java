@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 /** What keeps a mount from inheriting the estate of its expired session (P32). */
 class EstatesTest {
-  private final LoggedVolume volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+  private final LoggedVolume volume = new LoggedVolume();
   private final OpenSession mount =
       OpenSession.newBuilder()
           .setVolume(LoggedVolume.NAME)

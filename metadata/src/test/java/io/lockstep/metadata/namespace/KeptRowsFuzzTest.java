@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.MasterState;
 import io.lockstep.metadata.kv.Keys;
@@ -20,7 +21,6 @@ import io.lockstep.wire.message.CutSnapshot;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeepObject;
 import io.lockstep.wire.message.KeptObject;
-import io.lockstep.wire.message.KeptObjectRecord;
 import io.lockstep.wire.message.LinkInode;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
@@ -70,62 +70,26 @@ final class KeptRowsFuzzTest {
 
   private static final byte[] TO = {KeyLayout.ORPHAN};
 
-  /** One decision of {@link SnapshotRules} changed. */
   enum Mutant {
-    KEEPS_FOR_DELETED(
-        new SnapshotRules() {
-          @Override
-          boolean mayKeepFor(SnapshotRecord snapshot) {
-            return true;
-          }
-        }),
+    KEEPS_FOR_DELETED(Patch.of(KeptRows.class, "isDeleting(snapshots.get(newest))", "false")),
     IGNORES_ROWS_OF_DELETED(
-        new SnapshotRules() {
-          @Override
-          boolean countsDeleting() {
-            return false;
-          }
-        }),
+        Patch.of(KeptRows.class, "(newest, snapshots.size())", "(newest, newest + 1)")),
     COPYING_COUNTS_AS_KEPT(
-        new SnapshotRules() {
-          @Override
-          boolean isKept(KeptObjectRecord copy) {
-            return true;
-          }
-        }),
+        Patch.of(KeptObjects.class, "|| (kept != null && kept.getWhole())", "|| kept != null")),
     COPIES_AGAIN_AFTER_WHOLE(
-        new SnapshotRules() {
-          @Override
-          boolean isKept(KeptObjectRecord copy) {
-            return false;
-          }
-        }),
+        Patch.of(KeptObjects.class, "|| (kept != null && kept.getWhole())", "")),
     ASKS_ONLY_THE_NEWEST(
-        new SnapshotRules() {
-          @Override
-          boolean asksOlder() {
-            return false;
-          }
-        }),
-    REAPER_DOES_NOT_ASK(
-        new SnapshotRules() {
-          @Override
-          boolean takesOver() {
-            return false;
-          }
-        }),
-    PRUNING_DROPS_WHAT_THE_OLDER_NEEDS(
-        new SnapshotRules() {
-          @Override
-          boolean passesOn(boolean olderHasOne) {
-            return false;
-          }
-        });
+        Patch.of(
+            KeptObjects.class,
+            "return snapshot; } } return 0;",
+            "return snapshot; } break; } return 0;")),
+    REAPER_DOES_NOT_ASK(Patch.of(KeptObjects.class, "if (orphan.isRegular())", "if (false)")),
+    PRUNING_DROPS_WHAT_THE_OLDER_NEEDS(Patch.of(Pruning.class, "if (older &&", "if (false &&"));
 
-    private final SnapshotRules rules;
+    private final Patch patch;
 
-    Mutant(SnapshotRules rules) {
-      this.rules = rules;
+    Mutant(Patch patch) {
+      this.patch = patch;
     }
   }
 
@@ -133,15 +97,16 @@ final class KeptRowsFuzzTest {
   void everySnapshotStaysAsItWas() {
     long seed = Long.getLong("seed", 42);
     System.out.println("KeptRowsFuzzTest seed " + seed);
-    new Run(seed, SnapshotRules.PRODUCTION).run();
+    new Run(seed).run();
   }
 
   @ParameterizedTest
   @EnumSource(Mutant.class)
   void aTestKillsEachMutant(Mutant mutant) {
     for (long seed = 1; seed <= 10; seed++) {
+      long tried = seed;
       try {
-        new Run(seed, mutant.rules).run();
+        mutant.patch.run(() -> new Run(tried).run());
       } catch (AssertionError e) {
         System.out.println(mutant + " dies with seed " + seed + ": " + firstLine(e));
         return;
@@ -180,10 +145,10 @@ final class KeptRowsFuzzTest {
     private int version;
     private String step = "";
 
-    Run(long seed, SnapshotRules rules) {
+    Run(long seed) {
       this.seed = seed;
       this.random = new Random(seed);
-      this.namespace = new Namespace(rules);
+      this.namespace = new Namespace();
       this.master = new MasterState(namespace);
       AddVolume.Builder add =
           AddVolume.newBuilder()

@@ -66,8 +66,8 @@ final class LoggedVolume {
   private final long set;
   private long index;
 
-  LoggedVolume(SnapshotRules rules) {
-    namespace = new Namespace(rules);
+  LoggedVolume() {
+    namespace = new Namespace();
     VolumeRow row = addVolume(NAME);
     id = row.getVolume();
     root = row.getRoot();
@@ -218,7 +218,7 @@ final class LoggedVolume {
   void prune(int rowsMax) {
     PruneSnapshot.Builder prune = PruneSnapshot.newBuilder().setVolume(id).setRowsMax(rowsMax);
     snapshots().getSnapshotsList().stream()
-        .filter(SnapshotRules::isDeleting)
+        .filter(KeptRows::isDeleting)
         .forEach(each -> log(entry().setPruneSnapshot(prune.setSnapshot(each.getSnapshot()))));
   }
 

@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class QuotaTest {
-  private final LoggedVolume volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+  private final LoggedVolume volume = new LoggedVolume();
 
   private void raiseLevel() {
     Tree.ok(

@@ -21,9 +21,9 @@ class RandomUse {
 
   private long reserved;
 
-  RandomUse(long seed, SnapshotRules rules) {
+  RandomUse(long seed) {
     random = new Random(seed);
-    volume = new LoggedVolume(rules);
+    volume = new LoggedVolume();
     reserved = volume.reserve();
   }
 

@@ -6,6 +6,7 @@ import static io.lockstep.metadata.namespace.Tree.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvStore;
@@ -35,7 +36,7 @@ class RevertingTest {
 
   @BeforeEach
   void changeFilesAfterASnapshot() {
-    volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+    volume = new LoggedVolume();
     untouched = volume.file("untouched", 1);
     long written = volume.file("written", 20);
     volume.file("deleted", 300);
@@ -163,19 +164,13 @@ class RevertingTest {
 
   @Test
   void copyIsRepeatedIfItsSourceWasDeletedMeanwhile() {
-    SnapshotRules mutant =
-        new SnapshotRules() {
-          @Override
-          boolean usesCopy(boolean newestTry, boolean sameSource) {
-            return newestTry;
-          }
-        };
-    assertThat(survivesALostSource(SnapshotRules.PRODUCTION)).isTrue();
-    assertThat(survivesALostSource(mutant)).isFalse();
+    assertThat(survivesALostSource()).isTrue();
+    Patch mutant = Patch.of(Replacements.class, "source != copy.getFrom()", "false");
+    assertThat(mutant.<Boolean>call(() -> new RevertingTest().survivesALostSource())).isFalse();
   }
 
-  private boolean survivesALostSource(SnapshotRules rules) {
-    volume = new LoggedVolume(rules);
+  private boolean survivesALostSource() {
+    volume = new LoggedVolume();
     long file = volume.file("f", 1);
     snapshot = volume.snapshot("s");
     LogOperation.Builder kept = volume.beginKeeping(file);

@@ -45,7 +45,7 @@ class SegmentsFuzzTest {
   private Random random;
 
   private static LoggedVolume newVolume() {
-    LoggedVolume made = new LoggedVolume(SnapshotRules.PRODUCTION);
+    LoggedVolume made = new LoggedVolume();
     Tree.ok(
         made.log(
             LoggedVolume.entry()

@@ -26,7 +26,7 @@ class SnapshotDiffFuzzTest {
   void diffEqualsTwoWalks() throws Outcome {
     int changes = 0;
     for (int seed = 0; seed < Integer.getInteger("diff.seeds", 4); seed++) {
-      RandomUse use = new RandomUse(seed, SnapshotRules.PRODUCTION);
+      RandomUse use = new RandomUse(seed);
       List<Long> ids = new ArrayList<>();
       use.change(80);
       for (int round = 0; round < 6; round++) {
@@ -91,7 +91,7 @@ class SnapshotDiffFuzzTest {
 
   @Test
   void unchangedFilesAreNoCandidates() {
-    LoggedVolume volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+    LoggedVolume volume = new LoggedVolume();
     for (int i = 0; i < 100; i++) {
       volume.file("f" + i, 1);
     }

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class SnapshotSpaceTest {
   private static final int ALL = 1000;
 
-  private final LoggedVolume volume = new LoggedVolume(SnapshotRules.PRODUCTION);
+  private final LoggedVolume volume = new LoggedVolume();
   private long older;
   private long newer;
 

@@ -89,9 +89,6 @@ final class Allocation implements ZeroSteps.Target {
 
   /** Returns whether the members have reserved the range. Below feature level 3, they do not. */
   private boolean execute(AllocateObject.Builder request, Range step) throws Outcome {
-    if (!quota.rules().reserves()) {
-      request.clearReserveEnd();
-    }
     Allocate allocate =
         new Allocate(
             content.file(),

@@ -164,7 +164,7 @@ final class ObjectContent implements Piece, Allocation.Content {
       if (quota.tryTake(added)) {
         return;
       }
-      long vacant = quota.rules().charged(added, vacantBytes(offset, length));
+      long vacant = vacantBytes(offset, length);
       if (vacant > 0 && !quota.tryTakeExactly(vacant)) {
         throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
       }

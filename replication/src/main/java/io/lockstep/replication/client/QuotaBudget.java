@@ -1,7 +1,6 @@
 package io.lockstep.replication.client;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.core.QuotaRules;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.ClosedInodes;
@@ -34,25 +33,15 @@ final class QuotaBudget {
   private final MountSession session;
   private final Supplier<List<FileWrites>> files;
   private final ClosedInodes closed;
-  private final QuotaRules rules;
   private final AtomicLong leftBytes = new AtomicLong(UNLIMITED);
 
   /** Granted to calls of fallocate(2) that are under way, and not yet counted in their files. */
   private final AtomicLong claimedBytes = new AtomicLong();
 
-  QuotaBudget(
-      MountSession session,
-      Supplier<List<FileWrites>> files,
-      ClosedInodes closed,
-      QuotaRules rules) {
-    this.rules = rules;
+  QuotaBudget(MountSession session, Supplier<List<FileWrites>> files, ClosedInodes closed) {
     this.session = session;
     this.files = files;
     this.closed = closed;
-  }
-
-  QuotaRules rules() {
-    return rules;
   }
 
   void onRoom(QuotaRoom room) {
@@ -78,9 +67,9 @@ final class QuotaBudget {
     closed.onOpened(inode);
   }
 
-  /** The last descriptor of the file was closed. */
+  /** The last descriptor of the file was closed. A deletion can then free its late bytes. */
   void onClosed(WriteBuffer file) {
-    if (file.wasOwned() && rules.reportsClosedFiles()) {
+    if (file.wasOwned()) {
       closed.onClosed(file.inode());
     }
   }
@@ -106,7 +95,7 @@ final class QuotaBudget {
    * may belong to deleted files, and buffered writes may add nothing.
    */
   boolean tryTakeExactly(long bytes) throws Outcome {
-    QuotaRoom room = rules.reportsBeforeRefusing() ? exactRoom() : ask(ASK).getQuotaRoom();
+    QuotaRoom room = exactRoom();
     onRoom(room);
     // Blocks that have become doubtful meanwhile do not count: an overwriter always has some.
     if (left(room) < bytes) {

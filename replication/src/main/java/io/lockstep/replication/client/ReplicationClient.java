@@ -145,9 +145,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             lockSeam,
             inode -> attributesListener.accept(inode),
             this::onConfigChanged);
-    this.quota =
-        new QuotaBudget(
-            this.session, this::files, engine.writes.closed(), lockSeam.coherence().quota());
+    this.quota = new QuotaBudget(this.session, this::files, engine.writes.closed());
     this.objects = new ObjectReads(this.session, engine.members);
     this.pushes = new LeasePushes(this.session, rides, this::find, this::isOpen);
     this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());

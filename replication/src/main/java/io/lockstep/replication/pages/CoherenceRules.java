@@ -1,6 +1,5 @@
 package io.lockstep.replication.pages;
 
-import io.lockstep.core.QuotaRules;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Times;
 
@@ -50,10 +49,6 @@ public class CoherenceRules {
   /** Whether a sync has covered all writes of other mounts, so that the next one may be skipped. */
   public boolean syncCoversOthers(boolean sameLease) {
     return sameLease;
-  }
-
-  public QuotaRules quota() {
-    return QuotaRules.PRODUCTION;
   }
 
   /** The decisions about sizes (I15). */

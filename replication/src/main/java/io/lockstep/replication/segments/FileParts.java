@@ -2,7 +2,6 @@ package io.lockstep.replication.segments;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.core.SegmentRules;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.FileWrites;
@@ -58,10 +57,6 @@ record FileParts(
     return head.file().shared().session();
   }
 
-  SegmentRules rules() {
-    return head.file().lease().coherence().sizes().segments();
-  }
-
   PieceLabel label(long offset, FileLayout told) {
     FileId file = head.file().lease().file();
     return Layouts.label(file.inode(), file.set(), offset, told);
@@ -110,11 +105,7 @@ record FileParts(
 
   @Override
   public void beforeRelease(Runnable then) {
-    if (rules().releasesSegmentsFirst()) {
-      written.release(code -> then.run());
-    } else {
-      then.run();
-    }
+    written.release(code -> then.run());
   }
 
   @Override

@@ -142,7 +142,7 @@ final class Holds {
     }
 
     private void announceWait(Waiters waiters) {
-      if (!pages.isEmpty() && head.lease().coherence().sizes().segments().announcesWaits()) {
+      if (!pages.isEmpty()) {
         if (access == Access.READ) {
           waiters.addRead(this, pages);
         } else {

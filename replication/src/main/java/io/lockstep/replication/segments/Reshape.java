@@ -137,7 +137,8 @@ final class Reshape {
   private Attributes shrink(long size, SetAttributes request) throws Outcome {
     file.await(file.written()::release);
     persist(size);
-    if (size < layout.size() && file.rules().labelsCutFirst()) {
+    if (size < layout.size()) {
+      // The head's label must have a lower floor before any byte is cut.
       log(withoutTail(layout.size()), NOTHING);
     }
     boolean cuts = mayCut(size);
@@ -146,7 +147,8 @@ final class Reshape {
       call.onVisibleChange();
     }
     long base = Layouts.lastPiece(layout.get(), size);
-    if (call.has(base) && file.rules().trimsBeforeTail()) {
+    if (call.has(base)) {
+      // The bytes beyond the floor must be gone before the file has a tail again.
       resize(base, size - base);
     }
     persist(size);
@@ -197,9 +199,8 @@ final class Reshape {
     }
     Segment next = layout.get().getDropping() ? firstFrom(floor) : null;
     while (next != null && change.getDropsCount() < DROPS_PER_STEP) {
-      if (file.rules().emptiesBeforeDrop()) {
-        resize(next.getOffset(), 0);
-      }
+      // Otherwise a restore could bring back the bytes of the dropped segment.
+      resize(next.getOffset(), 0);
       change.addDrops(next.getOffset());
       next = firstFrom(next.getOffset() + 1);
     }
@@ -231,12 +232,10 @@ final class Reshape {
   private void persist(long size) throws Outcome {
     long offset = Layouts.lastPiece(layout.get(), size);
     FileWrites head = file.head().file();
-    if (file.rules().syncsBeforeFloor()) {
-      if (offset == 0) {
-        file.await(done -> head.sync(head.buffer().lastWrite(), false, done));
-      }
-      file.await(done -> file.written().sync(new Range(offset, Long.MAX_VALUE), false, done));
+    if (offset == 0) {
+      file.await(done -> head.sync(head.buffer().lastWrite(), false, done));
     }
+    file.await(done -> file.written().sync(new Range(offset, Long.MAX_VALUE), false, done));
     file.await(done -> file.written().report(offset, done));
   }
 

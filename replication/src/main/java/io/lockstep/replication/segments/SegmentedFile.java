@@ -291,8 +291,7 @@ public final class SegmentedFile {
    * is away.
    */
   public void syncInnerSegments() throws Outcome {
-    if (parts.rules().syncsAtClose()
-        && parts.written().any(segment -> segment.unsyncedEpoch() != 0)) {
+    if (parts.written().any(segment -> segment.unsyncedEpoch() != 0)) {
       FileLayout now = layout.get();
       Range inner = now.hasTail() ? new Range(0, now.getTail()) : Range.ALL;
       parts.await(done -> parts.written().sync(inner, false, done));

@@ -3,7 +3,6 @@ package io.lockstep.replication.segments;
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Range;
-import io.lockstep.core.SegmentRules;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.FileWrites;
@@ -29,7 +28,6 @@ import java.util.function.Supplier;
  */
 final class WrittenSegments {
   private final FileWrites head;
-  private final SegmentRules rules;
   private final Map<Long, Link> byInode = new ConcurrentSkipListMap<>();
 
   /** The blocks of all segments, without the changes under their present leases. */
@@ -39,7 +37,6 @@ final class WrittenSegments {
 
   WrittenSegments(FileWrites head) {
     this.head = head;
-    this.rules = head.lease().coherence().sizes().segments();
   }
 
   /** By a caller's thread, which has the segment open, and is about to change it. */
@@ -184,7 +181,7 @@ final class WrittenSegments {
 
     @Override
     public void onUncleanEnd() {
-      if (exclusive && rules.sharesLosses()) {
+      if (exclusive) {
         RareBranch.SEGMENT_LEASE_ENDS_UNCLEAN.reach();
         head.lease().abandon();
       }
@@ -192,9 +189,7 @@ final class WrittenSegments {
 
     @Override
     public void onLoss(ErrorCode code) {
-      if (rules.sharesLosses()) {
-        head.onSegmentLoss(code);
-      }
+      head.onSegmentLoss(code);
     }
 
     @Override
@@ -207,12 +202,11 @@ final class WrittenSegments {
       long total = countedBytes + grownBytes();
       owned = false;
       countedBytes = total;
-      if (segment.unsyncedEpoch() == 0
-          || segment.buffer().isSizeLeftToMembers()
-          || !rules.syncsBeforeRelease()) {
+      if (segment.unsyncedEpoch() == 0 || segment.buffer().isSizeLeftToMembers()) {
         then.run();
         return;
       }
+      // The fsync of the file's next holder does not know of this segment.
       Consumer<ErrorCode> first =
           new Gather<ErrorCode>(
                   1,

@@ -3,7 +3,6 @@ package io.lockstep.replication.transaction;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
-import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,7 +56,6 @@ public final class Transaction {
     FINAL
   }
 
-  private final Flaw flaw;
   private final boolean pinned;
   private SetConfig config;
   private Phase phase = Phase.NEW;
@@ -80,17 +78,12 @@ public final class Transaction {
    * @param config the newest configuration that is known
    */
   public Transaction(SetConfig config) {
-    this(config, false, Flaw.NONE);
+    this(config, false);
   }
 
-  private Transaction(SetConfig config, boolean pinned, Flaw flaw) {
+  private Transaction(SetConfig config, boolean pinned) {
     this.config = config;
     this.pinned = pinned;
-    this.flaw = flaw;
-  }
-
-  Transaction(SetConfig config, Flaw flaw) {
-    this(config, false, flaw);
   }
 
   /**
@@ -98,7 +91,7 @@ public final class Transaction {
    * configuration, it ends with STALE_EPOCH instead of sending again.
    */
   public static Transaction pinnedTo(SetConfig config) {
-    return new Transaction(config, true, Flaw.NONE);
+    return new Transaction(config, true);
   }
 
   /**
@@ -281,14 +274,7 @@ public final class Transaction {
       done(ErrorCode.STALE_EPOCH, false);
       return;
     }
-    boolean wasReporting = phase == Phase.REPORTING;
     config = newer;
-    if (flaw == Flaw.SKIPS_PENDING_MARKS
-        && wasReporting
-        && config.writers().stream().allMatch(m -> answers.get(m.id()) == Answer.OK)) {
-      done(ErrorCode.OK, false);
-      return;
-    }
     sendToAll();
   }
 
@@ -327,9 +313,7 @@ public final class Transaction {
     List<Member> writers =
         config.writers().stream().filter(member -> answers.containsKey(member.id())).toList();
     long failed = writers.stream().filter(this::hasFailed).count();
-    if (flaw == Flaw.BLAMES_REFUSALS && answers.containsValue(Answer.REFUSED)) {
-      report(writers.stream().filter(m -> answers.get(m.id()) == Answer.REFUSED).toList().get(0));
-    } else if (answers.containsValue(Answer.REFUSED)) {
+    if (answers.containsValue(Answer.REFUSED)) {
       boolean onlyBusy = codes.values().stream().noneMatch(Transaction::asksForConfig);
       if (onlyBusy) {
         pause();
@@ -342,7 +326,7 @@ public final class Transaction {
       config.writers().stream().filter(member -> !writers.contains(member)).forEach(this::send);
     } else if (failed == 0) {
       done(ErrorCode.OK, false);
-    } else if (failed == writers.size() && flaw != Flaw.BLAMES_ALL) {
+    } else if (failed == writers.size()) {
       allFailed();
     } else if (isFull()) {
       done(ErrorCode.NO_SPACE, false);
@@ -359,10 +343,6 @@ public final class Transaction {
   }
 
   private void report(Member member) {
-    if (flaw == Flaw.IGNORES_WRITE_ONLY && member.mode() == MemberMode.WO) {
-      done(ErrorCode.OK, false);
-      return;
-    }
     phase = Phase.REPORTING;
     reported = member.id();
     effects.add(

@@ -38,10 +38,7 @@ public final class SetLayout extends LockOp<Attributes> {
 
   @Override
   public void start(LockEffect.Start start) {
-    if (!head.cycles().rules().segments().marksLayoutChange()) {
-      send(start);
-      return;
-    }
+    // Under a dirty mark, so that settling fences a layout that arrives late (I15).
     head.cycles()
         .transact(
             start,

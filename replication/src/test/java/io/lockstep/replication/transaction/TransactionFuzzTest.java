@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.patch.Patch;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -49,7 +50,7 @@ class TransactionFuzzTest {
     TransactionEffect.Done done;
     boolean allFailed;
 
-    Run(long seed, Flaw flaw) {
+    Run(long seed) {
       random = new Random(seed);
       MemberMode[] modes = new MemberMode[3];
       for (int i = 0; i < 3; i++) {
@@ -69,7 +70,7 @@ class TransactionFuzzTest {
       if (random.nextInt(4) == 0) {
         refusers.add(1 + random.nextInt(3));
       }
-      transaction = new Transaction(current, flaw);
+      transaction = new Transaction(current);
     }
 
     void log(SetConfig config) {
@@ -233,7 +234,7 @@ class TransactionFuzzTest {
     int ok = 0;
     int afterFailure = 0;
     for (int i = 0; i < RUNS; i++) {
-      Run run = new Run(seed + i, Flaw.NONE);
+      Run run = new Run(seed + i);
       try {
         run.run();
       } catch (AssertionError e) {
@@ -247,20 +248,61 @@ class TransactionFuzzTest {
     assertThat(afterFailure).isGreaterThan(RUNS / 20);
   }
 
+  enum Flaw {
+    IGNORES_WRITE_ONLY(
+        Patch.of(
+            Transaction.class,
+            "phase = Phase.REPORTING;",
+            """
+                  if (member.mode() == io.lockstep.core.MemberMode.WO) {
+                    done(ErrorCode.OK, false);
+                    return;
+                  }
+                  phase = Phase.REPORTING;""")),
+    /** Done once the failed member is logged ERR, though the others have no pending marks. */
+    SKIPS_PENDING_MARKS(
+        Patch.of(
+            Transaction.class,
+            "config = newer;",
+            """
+                  config = newer;
+                  if (phase == Phase.REPORTING
+                      && config.writers().stream().allMatch(m -> answers.get(m.id()) == Answer.OK)) {
+                    done(ErrorCode.OK, false);
+                    return;
+                  }""")),
+    BLAMES_ALL(Patch.of(Transaction.class, "failed == writers.size()", "false")),
+    BLAMES_REFUSALS(
+        Patch.of(
+            Transaction.class,
+            "boolean onlyBusy =",
+            """
+                  for (Member member : writers) {
+                    if (answers.get(member.id()) == Answer.REFUSED) {
+                      report(member);
+                      return;
+                    }
+                  }
+                  boolean onlyBusy ="""));
+
+    private final Patch patch;
+
+    Flaw(Patch patch) {
+      this.patch = patch;
+    }
+  }
+
   @ParameterizedTest
-  @EnumSource(
-      value = Flaw.class,
-      names = {"IGNORES_WRITE_ONLY", "SKIPS_PENDING_MARKS", "BLAMES_ALL", "BLAMES_REFUSALS"})
+  @EnumSource
   void mutantIsCaught(Flaw flaw) {
     long seed = seed();
-    for (int i = 0; i < RUNS; i++) {
-      try {
-        new Run(seed + i, flaw).run();
-      } catch (AssertionError e) {
-        System.out.println(flaw + " caught after " + (i + 1) + " runs: " + e.getMessage());
-        return;
-      }
-    }
-    throw new AssertionError(flaw + " survived");
+    String failure =
+        flaw.patch.assertCaughtBy(
+            () -> {
+              for (int i = 0; i < RUNS; i++) {
+                new Run(seed + i).run();
+              }
+            });
+    System.out.println(flaw + " caught: " + failure);
   }
 }

@@ -48,7 +48,6 @@ public final class History {
   private final List<FileModel> models = new ArrayList<>();
   private final Map<String, ImageModel> images = new TreeMap<>();
   private final List<Consumer<Blackout>> blackoutListeners = new ArrayList<>();
-  private int blackouts;
   private final NameHistory names = new NameHistory();
   private final LockHistory locks = new LockHistory();
   private final CloseToOpenHistory loose = new CloseToOpenHistory();
@@ -235,7 +234,6 @@ public final class History {
 
   /** The same for some files only. */
   public void blackout(Blackout blackout, long nowNs) {
-    blackouts++;
     models.stream()
         .filter(model -> model.hasUnconfirmed() && blackout.hits(model.name()))
         .forEach(FileModel::onBlackout);
@@ -249,11 +247,6 @@ public final class History {
   /** Tells a model outside of this history about each blackout. */
   public void listen(Consumer<Blackout> listener) {
     blackoutListeners.add(listener);
-  }
-
-  /** How often {@link #blackout} was called. */
-  public int blackouts() {
-    return blackouts;
   }
 
   // ---- checking

@@ -48,12 +48,20 @@ public final class ModelKernel {
   /**
    * @param delay runs after the mount has answered, and before the kernel takes that answer
    */
-  public ModelKernel(Vfs vfs, NameCacheRules rules, Runnable delay) {
+  public ModelKernel(Vfs vfs, Runnable delay) {
     this.vfs = vfs;
     this.delay = delay;
     KernelCache notices = new KernelCache(new Notices());
-    this.caches = new KernelCaches(vfs, notices, 0, () -> false, inodes::containsKey, rules);
+    this.caches = new KernelCaches(vfs, notices, 0, () -> false, inodes::containsKey);
     this.writes = new KernelWrites(vfs, caches, new KernelWrites.Notes() {});
+  }
+
+  /**
+   * @deprecated the rules decide nothing
+   */
+  @Deprecated
+  public ModelKernel(Vfs vfs, NameCacheRules rules, Runnable delay) {
+    this(vfs, delay);
   }
 
   /** As {@link Files#write}, by root. The model has no pages, so each write bypasses them. */

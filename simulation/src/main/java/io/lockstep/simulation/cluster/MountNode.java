@@ -127,7 +127,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   /** The kernel of the present run. The first caller says how it delays answers about names. */
   public ModelKernel kernel(Runnable delay) {
     if (kernel == null) {
-      kernel = new ModelKernel(vfs, variants.loans(), delay);
+      kernel = new ModelKernel(vfs, delay);
     }
     return kernel;
   }

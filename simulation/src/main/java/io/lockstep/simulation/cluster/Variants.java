@@ -56,7 +56,6 @@ public final class Variants {
   IntFunction<LayerRules> layers = SimLayerRules::new;
   LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
-  private NameCacheRules loans = NameCacheRules.PRODUCTION;
   private boolean tinySets;
   private boolean moves;
   boolean history;
@@ -262,14 +261,20 @@ public final class Variants {
     return this;
   }
 
-  /** Changes what mounts lend to a {@link ModelKernel} (P14). */
+  /**
+   * @deprecated the rules decide nothing
+   */
+  @Deprecated
   public Variants withLoans(NameCacheRules rules) {
-    loans = rules;
     return this;
   }
 
+  /**
+   * @deprecated the rules decide nothing
+   */
+  @Deprecated
   public NameCacheRules loans() {
-    return loans;
+    return NameCacheRules.PRODUCTION;
   }
 
   /** Lets the mounts answer changes of names themselves (P18). */

@@ -133,10 +133,6 @@ public final class SimDisk {
     return damaged;
   }
 
-  VirtualTime time() {
-    return time;
-  }
-
   // ---- faults
 
   /** How long a sync takes from now on. */

@@ -3,42 +3,34 @@ package io.lockstep.simulation.cluster;
 import static io.lockstep.simulation.cluster.BehindCase.name;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.fs.names.NameCacheRules;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.RenameMode;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests what the kernel keeps of listings and lookups (P14). Each rule runs with its mutant, too.
  */
 class ListedEntriesTest extends ReadersCase {
   private static final int NEW_OWNER = 7;
+  private static final Patch LISTING_LENDS =
+      Patch.of(
+          "io.lockstep.fs.kernel.KernelCaches",
+          "timeouts.ofListing()",
+          "timeouts.ofStat(node(inode), found)");
 
   private ModelKernel kernel;
   private long delayNs = 1;
   private long file;
 
-  private void startWithFile(NameCacheRules rules) {
+  private void startWithFile() {
     start();
-    kernel = new ModelKernel(reader.vfs(), rules, () -> reader.fibers().sleep(delayNs));
+    kernel = new ModelKernel(reader.vfs(), () -> reader.fibers().sleep(delayNs));
     file = write(writer, root, "f", "old");
     pass(3);
-  }
-
-  private static NameCacheRules listingLends(boolean mutant) {
-    return !mutant
-        ? NameCacheRules.PRODUCTION
-        : new NameCacheRules() {
-          @Override
-          public boolean listingLends() {
-            return true;
-          }
-        };
   }
 
   /** The other mount changes the file's owner while the answer to this call is on its way. */
@@ -60,7 +52,7 @@ class ListedEntriesTest extends ReadersCase {
 
   @Test
   void listingSparesARequestUnlessTheFileIsOpen() {
-    startWithFile(NameCacheRules.PRODUCTION);
+    startWithFile();
     assertThat(requestsForStat()).isEqualTo(2);
 
     kernel.evict();
@@ -73,47 +65,52 @@ class ListedEntriesTest extends ReadersCase {
     assertThat(requestsForStat()).isEqualTo(2);
   }
 
-  @ParameterizedTest(name = "mutant: {0}")
-  @ValueSource(booleans = {false, true})
-  void listingLendsNoName(boolean mutant) {
-    startWithFile(listingLends(mutant));
+  @Test
+  void listingLendsNoName() throws Exception {
+    holdsOnlyWithout(
+        LISTING_LENDS, ListedEntriesTest::new, ListedEntriesTest::seesARenameAfterAListing);
+  }
+
+  private boolean seesARenameAfterAListing() {
+    startWithFile();
     on(reader, () -> kernel.list(root));
     long next = write(writer, root, "g", "new");
     on(writer, () -> writer.vfs().rename(ROOT, root, name("g"), root, name("f"), RenameMode.PLAIN));
-    assertThat(on(reader, () -> kernel.lookup(root, name("f"))).getInode())
-        .isEqualTo(mutant ? file : next);
+    return on(reader, () -> kernel.lookup(root, name("f"))).getInode() == next;
   }
 
-  @ParameterizedTest(name = "mutant: {0}")
-  @ValueSource(booleans = {false, true})
-  void listingLendsNoAttributes(boolean mutant) {
-    startWithFile(listingLends(mutant));
+  @Test
+  void listingLendsNoAttributes() throws Exception {
+    holdsOnlyWithout(
+        LISTING_LENDS, ListedEntriesTest::new, ListedEntriesTest::seesAChangeDuringAListing);
+  }
+
+  private boolean seesAChangeDuringAListing() {
+    startWithFile();
     overtake(() -> kernel.list(root));
-    assertThat(on(reader, () -> kernel.stat(file)).getUid()).isEqualTo(mutant ? 0 : NEW_OWNER);
+    return on(reader, () -> kernel.stat(file)).getUid() == NEW_OWNER;
   }
 
-  @ParameterizedTest(name = "mutant: {0}")
-  @ValueSource(booleans = {false, true})
-  void firstLookupLendsNoAttributes(boolean mutant) {
-    startWithFile(
-        !mutant
-            ? NameCacheRules.PRODUCTION
-            : new NameCacheRules() {
-              @Override
-              public boolean lendsNewInodes() {
-                return true;
-              }
-            });
+  @Test
+  void firstLookupLendsNoAttributes() throws Exception {
+    holdsOnlyWithout(
+        Patch.of("io.lockstep.fs.kernel.Timeouts", "&& known.test(node)", ""),
+        ListedEntriesTest::new,
+        ListedEntriesTest::seesAChangeDuringAFirstLookup);
+  }
+
+  private boolean seesAChangeDuringAFirstLookup() {
+    startWithFile();
     // The mount keeps its lease.
     on(reader, () -> kernel.list(root));
     kernel.evict();
     overtake(() -> kernel.lookup(root, name("f")));
-    assertThat(on(reader, () -> kernel.stat(file)).getUid()).isEqualTo(mutant ? 0 : NEW_OWNER);
+    return on(reader, () -> kernel.stat(file)).getUid() == NEW_OWNER;
   }
 
   @Test
   void noticeVoidsTheLookupOfAListedFile() {
-    startWithFile(NameCacheRules.PRODUCTION);
+    startWithFile();
     on(reader, () -> kernel.list(root));
     overtake(() -> kernel.lookup(root, name("f")));
     assertThat(on(reader, () -> kernel.stat(file)).getUid()).isEqualTo(NEW_OWNER);

@@ -4,10 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.core.QuotaRules;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeOptions;
@@ -15,8 +14,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests what a quota grants to two mounts. One file fits, and two do not. */
 class QuotaRoomTest extends ReadersCase {
@@ -26,20 +23,10 @@ class QuotaRoomTest extends ReadersCase {
     void run(Files files, long handle) throws Outcome;
   }
 
-  private void start(QuotaRules rules) {
-    startUnlimited(rules);
+  private void startLimited() {
+    start();
     limit();
     pass(2);
-  }
-
-  private void startUnlimited(QuotaRules rules) {
-    start(
-        new CoherenceRules() {
-          @Override
-          public QuotaRules quota() {
-            return rules;
-          }
-        });
   }
 
   private void limit() {
@@ -97,7 +84,7 @@ class QuotaRoomTest extends ReadersCase {
 
   @Test
   void eachMountCanUseWhatEitherHasFreed() {
-    start(QuotaRules.PRODUCTION);
+    startLimited();
     for (MountNode remover : cluster.mounts()) {
       for (MountNode next : cluster.mounts()) {
         assertThat(fitsAfterRemoval(remover, next)).isTrue();
@@ -110,7 +97,7 @@ class QuotaRoomTest extends ReadersCase {
 
   @Test
   void fileThatWasRemovedJustBeforeTheQuotaLeavesItsRoom() {
-    startUnlimited(QuotaRules.PRODUCTION);
+    start();
     assertThat(fits(writer, "old")).isTrue();
     remove(writer, "old");
     limit();
@@ -121,58 +108,61 @@ class QuotaRoomTest extends ReadersCase {
 
   @Test
   void refusingBeforeTheMasterHasAllSizesIsCaught() {
-    start(
-        new QuotaRules() {
-          @Override
-          public boolean reportsBeforeRefusing() {
-            return false;
-          }
-        });
-    assertThat(fitsAfterRemoval(writer, writer)).isFalse();
+    assertBreaks(
+        Patch.of(
+            "io.lockstep.replication.client.QuotaBudget",
+            "room = exactRoom();",
+            "room = ask(ASK).getQuotaRoom();"),
+        QuotaRoomTest::new,
+        QuotaRoomTest::reusesItsOwnRoom);
   }
 
   @Test
   void keepingQuietAboutClosedFilesIsCaught() {
-    start(
-        new QuotaRules() {
-          @Override
-          public boolean reportsClosedFiles() {
-            return false;
-          }
-        });
-    assertThat(fitsAfterRemoval(writer, writer)).isFalse();
+    assertBreaks(
+        Patch.of(
+            "io.lockstep.replication.client.QuotaBudget", "closed.onClosed(file.inode());", ""),
+        QuotaRoomTest::new,
+        QuotaRoomTest::reusesItsOwnRoom);
   }
 
-  @ParameterizedTest(name = "mutant: {0}")
-  @ValueSource(booleans = {false, true})
-  void fallocateKeepsItsRoomFromOthers(boolean mutant) {
-    start(
-        !mutant
-            ? QuotaRules.PRODUCTION
-            : new QuotaRules() {
-              @Override
-              public boolean reserves() {
-                return false;
-              }
-            });
-    reserve();
-    assertThat(fits(reader, "other")).isEqualTo(mutant);
+  private boolean reusesItsOwnRoom() {
+    startLimited();
+    return fitsAfterRemoval(writer, writer);
   }
 
-  @ParameterizedTest(name = "mutant: {0}")
-  @ValueSource(booleans = {false, true})
-  void writingCountedBlocksAddsNothing(boolean mutant) {
-    start(
-        !mutant
-            ? QuotaRules.PRODUCTION
-            : new QuotaRules() {
-              @Override
-              public long charged(long estimated, long vacant) {
-                return estimated;
-              }
-            });
+  @Test
+  void fallocateKeepsItsRoomFromOthers() throws Exception {
+    holdsOnlyWithout(
+        Patch.of(
+            "io.lockstep.replication.client.Allocation",
+            "request.setOffset(",
+            "request.clearReserveEnd().setOffset("),
+        QuotaRoomTest::new,
+        QuotaRoomTest::refusesAnotherFile);
+  }
+
+  private boolean refusesAnotherFile() {
+    startLimited();
     reserve();
-    assertThat(fits(reader, "reserved")).isEqualTo(!mutant);
+    return !fits(reader, "other");
+  }
+
+  @Test
+  void writingCountedBlocksAddsNothing() throws Exception {
+    holdsOnlyWithout(
+        Patch.of(
+            "io.lockstep.replication.client.ObjectContent",
+            "long vacant = vacantBytes(offset, length);",
+            "long vacant = added;"),
+        QuotaRoomTest::new,
+        QuotaRoomTest::fillsTheReservedFile);
+  }
+
+  private boolean fillsTheReservedFile() {
+    startLimited();
+    reserve();
+    return fits(reader, "reserved");
   }
 
   private void reserve() {

@@ -1,6 +1,9 @@
 package io.lockstep.simulation.cluster;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.lockstep.core.Outcome;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.replication.leases.EagerLockHooks;
@@ -10,6 +13,7 @@ import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request.BodyCase;
+import java.io.Serializable;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -51,6 +55,31 @@ abstract class ReadersCase {
   void close() {
     if (cluster != null) {
       cluster.close();
+    }
+  }
+
+  /** Starts the cluster of a test, and returns whether it behaves well. */
+  interface Scene<T> extends Serializable {
+    boolean holds(T test);
+  }
+
+  /** Plays the scene twice, each time in a new test: with production, and with the mutant. */
+  static <T extends ReadersCase> void holdsOnlyWithout(
+      Patch mutant, Patch.Question<T> newTest, Scene<T> scene) throws Exception {
+    assertThat(play(newTest.ask(), scene)).as("production").isTrue();
+    assertBreaks(mutant, newTest, scene);
+  }
+
+  static <T extends ReadersCase> void assertBreaks(
+      Patch mutant, Patch.Question<T> newTest, Scene<T> scene) {
+    assertThat(mutant.<Boolean>call(() -> play(newTest.ask(), scene))).as("mutant").isFalse();
+  }
+
+  private static <T extends ReadersCase> boolean play(T test, Scene<T> scene) {
+    try {
+      return scene.holds(test);
+    } finally {
+      test.close();
     }
   }
 

@@ -8,9 +8,7 @@ import static io.lockstep.simulation.cluster.ImageCase.SMALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.lockd.lease.LeaseLimits;
-import io.lockstep.lockd.lease.LeaseMutants;
-import io.lockstep.lockd.server.LockdServer;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.storage.heal.HealRules;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -159,28 +157,28 @@ class RecoveryTest {
 
   @Test
   void badObjectDoesNotHoldUpANewLeader() {
-    assertThat(withholdsOnlyTheBadObject(Variants.production(), RecoveryTest::loseWriterAndMaster))
-        .isTrue();
+    assertThat(withholdsOnlyTheBadObject(RecoveryTest::loseWriterAndMaster)).isTrue();
   }
 
   @Test
   void badObjectDoesNotKeepItsSetClosedEvenIfAMountHoldsIt() {
-    assertThat(withholdsOnlyTheBadObject(Variants.production(), ImageCase::cutPower)).isTrue();
+    assertThat(withholdsOnlyTheBadObject(ImageCase::cutPower)).isTrue();
   }
 
   @Test
   void grantingWhatIsNotSettledIsCaught() {
-    Variants mutant =
-        Variants.production()
-            .withLockd(
-                (agent, times) ->
-                    new LockdServer(
-                        agent, times, LeaseLimits.of(times), LeaseMutants::grantsUnsettled));
-    assertThat(withholdsOnlyTheBadObject(mutant, RecoveryTest::loseWriterAndMaster)).isFalse();
+    Patch mutant =
+        Patch.of(
+            "io.lockstep.lockd.lease.LeaseTable",
+            "on(inode, leases -> leases.onUnsettled(set, \"its",
+            "if (false) on(inode, leases -> leases.onUnsettled(set, \"its");
+    boolean withholds =
+        mutant.call(() -> withholdsOnlyTheBadObject(RecoveryTest::loseWriterAndMaster));
+    assertThat(withholds).isFalse();
   }
 
-  private static boolean withholdsOnlyTheBadObject(Variants variants, Consumer<ImageCase> fault) {
-    try (ImageCase image = new ImageCase(variants, MIB)) {
+  private static boolean withholdsOnlyTheBadObject(Consumer<ImageCase> fault) {
+    try (ImageCase image = new ImageCase(Variants.production(), MIB)) {
       image.write(SMALL, 0, BLOCK, true);
       image.write(IMAGE, 0, 30 * BLOCK, false);
       image.refuse((host, request) -> request.getSettleObject().getInode() == image.inode());

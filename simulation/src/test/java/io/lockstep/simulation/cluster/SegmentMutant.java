@@ -1,10 +1,8 @@
 package io.lockstep.simulation.cluster;
 
-import io.lockstep.core.SegmentRules;
-import io.lockstep.core.SizeRules;
 import io.lockstep.core.patch.Patch;
 
-/** Each is a patch, or turns one of the {@link SegmentRules} around. */
+/** Each breaks one of the rules that make the pieces of a large file act as one (P26). */
 public enum SegmentMutant {
   HEAD_SIZE_CUTS_FILE(
       Patch.of(
@@ -27,132 +25,87 @@ public enum SegmentMutant {
           "io.lockstep.metadata.namespace.Segments",
           "return ErrorCode.STALE_TOKEN;",
           "file.change().clearSizeToken();")),
-  HIDES_CHANGES,
-  IGNORES_TAIL,
-  COUNTS_ONLY_BYTES,
-  FREEZES_SEGMENTS,
-  WAITS_SILENTLY,
-  UNSYNCED_FLOOR,
-  NO_TRIM,
-  CUTS_BEFORE_LABEL,
-  DROPS_WITH_BYTES,
-  UNMARKED_LAYOUT,
-  RELEASES_FILE_FIRST,
-  RELEASES_UNSYNCED,
-  CLOSES_UNSYNCED,
-  SETTLES_HEAD_ALONE,
-  KEEPS_LOSSES;
+  HIDES_CHANGES(
+      Patch.of(
+          "io.lockstep.metadata.namespace.Segments",
+          "setTailSize(segment.size()); }",
+          "setTailSize(segment.size()); } if (true) return;")),
+  IGNORES_TAIL(
+      Patch.of(
+          "io.lockstep.metadata.namespace.Namespace",
+          "new SegmentRows(state).at(file.getInode(), file.getLayout().getTail())",
+          "null")),
+  COUNTS_ONLY_BYTES(
+      Patch.of(
+          "io.lockstep.metadata.server.sets.Growth",
+          "chosen.ifPresent(set -> promised",
+          "if (false) chosen.ifPresent(set -> promised")),
+  FREEZES_SEGMENTS(
+      Patch.of(
+          "io.lockstep.lockd.lease.InodeLeases",
+          "writer.segment && book.cuts.isAwaited()",
+          "false")),
+  WAITS_SILENTLY(
+      Patch.of("io.lockstep.replication.segments.Holds", "if (!pages.isEmpty())", "if (false)")),
+  UNSYNCED_FLOOR(
+      Patch.of(
+              "io.lockstep.replication.segments.Reshape",
+              "file.await(done -> head.sync(",
+              "if (false) file.await(done -> head.sync(")
+          .and(
+              "file.await(done -> file.written().sync(",
+              "if (false) file.await(done -> file.written().sync(")),
+  NO_TRIM(
+      Patch.of(
+          "io.lockstep.replication.segments.Reshape",
+          "resize(base, size - base); } persist(size);",
+          "} persist(size);")),
+  CUTS_BEFORE_LABEL(
+      Patch.of(
+          "io.lockstep.replication.segments.Reshape",
+          "log(withoutTail(layout.size()), NOTHING); } boolean cuts",
+          "} boolean cuts")),
+  DROPS_WITH_BYTES(
+      Patch.of("io.lockstep.replication.segments.Reshape", "resize(next.getOffset(), 0);", "")),
+  UNMARKED_LAYOUT(
+      Patch.of(
+          "io.lockstep.replication.writes.SetLayout",
+          "head.cycles().transact(",
+          "send(start); if (false) head.cycles().transact(")),
+  RELEASES_FILE_FIRST(
+      Patch.of(
+          "io.lockstep.replication.segments.FileParts",
+          "written.release(code -> then.run());",
+          "then.run(); if (false) written.release(code -> then.run());")),
+  RELEASES_UNSYNCED(
+      Patch.of(
+          "io.lockstep.replication.segments.WrittenSegments",
+          "== 0 || segment.buffer().isSizeLeftToMembers()",
+          "== 0 || true")),
+  CLOSES_UNSYNCED(
+      Patch.of(
+          "io.lockstep.replication.segments.SegmentedFile",
+          "if (parts.written().any(segment -> segment.unsyncedEpoch()",
+          "if (false) if (parts.written().any(segment -> segment.unsyncedEpoch()")),
+  SETTLES_HEAD_ALONE(
+      Patch.of(
+          "io.lockstep.metadata.server.sets.MasterSettler",
+          "done = reply -> segments.await(",
+          "if (false) done = reply -> segments.await(")),
+  KEEPS_LOSSES(
+      Patch.of(
+              "io.lockstep.replication.segments.WrittenSegments",
+              "onUncleanEnd() { if (exclusive)",
+              "onUncleanEnd() { if (false)")
+          .and("onLoss(ErrorCode code) { head.onSegmentLoss(code);", "onLoss(ErrorCode code) {"));
 
   private final Patch patch;
-
-  SegmentMutant() {
-    this(null);
-  }
 
   SegmentMutant(Patch patch) {
     this.patch = patch;
   }
 
-  /** Runs a scenario that uses {@link #variants}, with the patch if there is one. */
-  public void run(Patch.Scenario scenario) throws Exception {
-    if (patch == null) {
-      scenario.run();
-    } else {
-      patch.run(scenario);
-    }
-  }
-
-  public Variants variants() {
-    SegmentRules rules = new Rules(this);
-    return PlantedSizeRules.variants(
-        new SizeRules() {
-          @Override
-          public SegmentRules segments() {
-            return rules;
-          }
-        });
-  }
-
-  private static final class Rules extends SegmentRules {
-    private final SegmentMutant mutant;
-
-    Rules(SegmentMutant mutant) {
-      this.mutant = mutant;
-    }
-
-    @Override
-    public boolean countsChanges() {
-      return mutant != HIDES_CHANGES;
-    }
-
-    @Override
-    public boolean awaitsTail() {
-      return mutant != IGNORES_TAIL;
-    }
-
-    @Override
-    public boolean countsPromisedBytes() {
-      return mutant != COUNTS_ONLY_BYTES;
-    }
-
-    @Override
-    public boolean grantsDuringFreeze() {
-      return mutant != FREEZES_SEGMENTS;
-    }
-
-    @Override
-    public boolean announcesWaits() {
-      return mutant != WAITS_SILENTLY;
-    }
-
-    @Override
-    public boolean syncsBeforeFloor() {
-      return mutant != UNSYNCED_FLOOR;
-    }
-
-    @Override
-    public boolean trimsBeforeTail() {
-      return mutant != NO_TRIM;
-    }
-
-    @Override
-    public boolean labelsCutFirst() {
-      return mutant != CUTS_BEFORE_LABEL;
-    }
-
-    @Override
-    public boolean emptiesBeforeDrop() {
-      return mutant != DROPS_WITH_BYTES;
-    }
-
-    @Override
-    public boolean marksLayoutChange() {
-      return mutant != UNMARKED_LAYOUT;
-    }
-
-    @Override
-    public boolean releasesSegmentsFirst() {
-      return mutant != RELEASES_FILE_FIRST;
-    }
-
-    @Override
-    public boolean syncsBeforeRelease() {
-      return mutant != RELEASES_UNSYNCED;
-    }
-
-    @Override
-    public boolean syncsAtClose() {
-      return mutant != CLOSES_UNSYNCED;
-    }
-
-    @Override
-    public boolean awaitsSettling() {
-      return mutant != SETTLES_HEAD_ALONE;
-    }
-
-    @Override
-    public boolean sharesLosses() {
-      return mutant != KEEPS_LOSSES;
-    }
+  public void run(Patch.Scenario scenario) {
+    patch.run(scenario);
   }
 }

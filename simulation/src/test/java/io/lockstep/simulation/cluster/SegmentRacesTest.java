@@ -69,7 +69,7 @@ class SegmentRacesTest {
     mutant.run(
         () -> {
           SegmentRacesTest test = new SegmentRacesTest();
-          test.run(seed, mutant.variants().withFirstLevel(level), () -> test.scene(mutant));
+          test.run(seed, Variants.production().withFirstLevel(level), () -> test.scene(mutant));
         });
   }
 

@@ -9,7 +9,7 @@ public class LentNamesOperations {
 
   private final LentNames.Place place = new LentNames.Place(PARENT, ByteString.copyFromUtf8("d"));
   private final LentNames.Name name = new LentNames.Name(place, 7);
-  private final LentNames lent = new LentNames(NameCacheRules.PRODUCTION, 0);
+  private final LentNames lent = new LentNames(0);
 
   /** The first call sweeps, and is refused. All later ones get the name. */
   @Operation

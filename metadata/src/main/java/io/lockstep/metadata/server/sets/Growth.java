@@ -165,9 +165,8 @@ public final class Growth {
     }
     long segmentBytes = file.getLayout().getSegmentBytes();
     Optional<SetConfig> chosen = choice.forSegment(segmentBytes, coming);
-    if (keeping.rules().sizes().segments().countsPromisedBytes()) {
-      chosen.ifPresent(set -> promised.add(set.set(), heldBytes(set), segmentBytes, ports.nowNs()));
-    }
+    // The new segment counts at its full size when the next one is placed.
+    chosen.ifPresent(set -> promised.add(set.set(), heldBytes(set), segmentBytes, ports.nowNs()));
     return OptionalLong.of(chosen.map(SetConfig::set).orElse(0L));
   }
 

@@ -128,7 +128,8 @@ public final class MasterSettler {
     if (file != inode) {
       segments.onBegun(file);
       done = then.andThen(reply -> segments.onEnded(file, Replies.isOk(reply)));
-    } else if (rules.segments().awaitsSettling()) {
+    } else {
+      // A file counts as settled only after those of its segments that can be reached.
       done = reply -> segments.await(file, () -> then.accept(reply));
     }
     new Sealed(inode, set, token, deadlineNs, done).next();
