@@ -31,11 +31,19 @@ public final class DaemonLoss {
   public DaemonLoss(ClusterStatusReply status, DaemonRow daemon) {
     this.status = status;
     this.daemon = daemon;
-    this.running =
-        status.getDaemonsList().stream()
-            .filter(DaemonRow::getAlive)
-            .map(DaemonRow::getDaemon)
-            .collect(Collectors.toSet());
+    this.running = daemons(DaemonRow::getAlive);
+  }
+
+  private Set<ByteString> daemons(Predicate<DaemonRow> which) {
+    return status.getDaemonsList().stream()
+        .filter(which)
+        .map(DaemonRow::getDaemon)
+        .collect(Collectors.toSet());
+  }
+
+  /** Such a daemon runs, but waits for a newer replica (P30). */
+  private static boolean isOldCopy(DaemonRow row) {
+    return row.getDown().getKind() == DownReason.Kind.OLD_COPY;
   }
 
   /** What may be lost with it; empty if running replicas have all of it. */
@@ -55,9 +63,20 @@ public final class DaemonLoss {
 
   /** Adds the way out to a finding about this daemon. A failed disk has advice of its own. */
   Finding addTo(Finding finding, List<MoveRow> withoutRoom, String cluster) {
+    if (isOldCopy(daemon)) {
+      List<String> silent = withRivals();
+      String first = "start " + Words.some(silent, " and ") + ", which may have newer bytes";
+      return silent.isEmpty()
+          ? finding
+          : withSteps(
+              new Finding(finding.about(), finding.state(), finding.why(), first),
+              withoutRoom,
+              cluster);
+    }
     boolean explained = daemon.hasDown() && daemon.getDown().getKind() != DownReason.Kind.STOPPED;
+    Set<ByteString> heard = daemons(row -> row.getAlive() || isOldCopy(row));
     if ((explained && !daemon.getGivenUp())
-        || !volumesWith(set -> !hasMember(set, running)).isEmpty()) {
+        || !volumesWith(set -> !hasMember(set, heard)).isEmpty()) {
       return finding;
     }
     boolean local = Remedies.on(daemon.getMachine(), status.getLeader()).directory().isPresent();
@@ -65,6 +84,10 @@ public final class DaemonLoss {
       // Its directory has shown what to do.
       return finding;
     }
+    return withSteps(finding, withoutRoom, cluster);
+  }
+
+  private Finding withSteps(Finding finding, List<MoveRow> withoutRoom, String cluster) {
     List<String> steps = new ArrayList<>();
     List<String> names = withRivals();
     names.forEach(
@@ -104,7 +127,7 @@ public final class DaemonLoss {
             .collect(Collectors.toSet());
     return status.getDaemonsList().stream()
         .filter(row -> row.equals(daemon) || (!row.getAlive() && members.contains(row.getDaemon())))
-        .filter(row -> !row.getGivenUp())
+        .filter(row -> !row.getGivenUp() && !isOldCopy(row))
         .map(DaemonRow::getName)
         .sorted()
         .toList();

@@ -61,7 +61,7 @@ class FollowedAdviceTest {
   @CsvSource({
     "false, DISK_FULL, DISK_ROLLED_BACK, CUT_OFF",
     "true, OFF, LOST, REBOOTED",
-    "false, RUNS, DISK_LOST, LOST",
+    "false, DISK_ROLLED_BACK, DISK_LOST, LOST",
     "true, RUNS, DISK_LOST, DISK_LOST",
     "false, LOST, LOST, RUNS"
   })
