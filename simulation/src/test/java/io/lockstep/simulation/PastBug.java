@@ -6,8 +6,10 @@ import io.lockstep.core.Token;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.simulation.cluster.PlantedSizeRules;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.simulation.explore.SizeVariant;
 import io.lockstep.storage.heal.HealRules;
+import io.lockstep.storage.repair.RepairTable;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import java.util.Set;
@@ -22,14 +24,24 @@ enum PastBug {
   UNCHECKED_FIRST,
   WRITE_OUTLIVES_LEASE,
   TRUSTS_ENDED_SESSION,
-  HEAL_FROM_RESTARTED_SOURCE,
-  HEAL_UNDOES_SETTLING,
-  HEAL_DROPS_DIRTY_MARK,
-  HEAL_EMPTIES_LOST_COPY,
-  HEAL_GIVES_UP_GOOD_COPY,
+  HEAL_FROM_RESTARTED_SOURCE(RepairVariant.SERVES_RESIDUE),
+  HEAL_UNDOES_SETTLING(RepairVariant.UNDOES_SETTLING),
+  HEAL_DROPS_DIRTY_MARK(RepairVariant.DROPS_DIRTY_MARK),
+  HEAL_EMPTIES_LOST_COPY(RepairVariant.EMPTIES_LOST_COPY),
+  HEAL_GIVES_UP_GOOD_COPY(RepairVariant.GIVES_UP_GOOD_COPY),
   HEAL_TRUSTS_ZEROED_BLOCK,
-  COPY_GROWS_EARLY,
+  COPY_GROWS_EARLY(RepairVariant.GROWS_EARLY),
   SOURCE_WITHOUT_CHECKSUMS;
+
+  private final RepairVariant rows;
+
+  PastBug() {
+    this(RepairVariant.LOCKSTEP);
+  }
+
+  PastBug(RepairVariant rows) {
+    this.rows = rows;
+  }
 
   /** Production, but for these bugs. */
   static Variants planted(Set<PastBug> bugs) {
@@ -116,6 +128,11 @@ enum PastBug {
   }
 
   private static HealRules healRules(Set<PastBug> bugs) {
+    RepairTable changed = RepairTable.PRODUCTION;
+    for (PastBug bug : bugs) {
+      changed = bug.rows.plantedIn(changed);
+    }
+    RepairTable table = changed;
     return new HealRules() {
       @Override
       public boolean restoresSumsOfSource() {
@@ -123,38 +140,13 @@ enum PastBug {
       }
 
       @Override
-      public boolean withholdsResidue() {
-        return !bugs.contains(HEAL_FROM_RESTARTED_SOURCE);
-      }
-
-      @Override
-      public boolean asksAgainAfterSettling() {
-        return !bugs.contains(HEAL_UNDOES_SETTLING);
-      }
-
-      @Override
-      public boolean takesDirtyMark() {
-        return !bugs.contains(HEAL_DROPS_DIRTY_MARK);
-      }
-
-      @Override
-      public boolean repairsInPlace() {
-        return !bugs.contains(HEAL_EMPTIES_LOST_COPY);
-      }
-
-      @Override
-      public boolean waitsForBadSources() {
-        return !bugs.contains(HEAL_GIVES_UP_GOOD_COPY);
+      public RepairTable table() {
+        return table;
       }
 
       @Override
       public boolean verifiesSource() {
         return !bugs.contains(HEAL_TRUSTS_ZEROED_BLOCK);
-      }
-
-      @Override
-      public boolean growsWithItsBytes() {
-        return !bugs.contains(COPY_GROWS_EARLY);
       }
     };
   }

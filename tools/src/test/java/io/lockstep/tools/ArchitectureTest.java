@@ -44,6 +44,7 @@ class ArchitectureTest {
           "io.lockstep.storage.marks",
           "io.lockstep.storage.registry",
           "io.lockstep.storage.heal",
+          "io.lockstep.storage.repair",
           "io.lockstep.lockd.lease",
           "io.lockstep.lockd.posix",
           "io.lockstep.metadata.kv",

@@ -6,6 +6,7 @@ import static io.lockstep.simulation.cluster.ImageCase.SMALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.message.Request;
 import java.util.List;
@@ -42,13 +43,7 @@ class BadFileTest {
 
   @Test
   void keepingALostCopyWithoutAReopeningIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean doubtsLostCopy() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.KEEPS_DOUBTED_COPY.rules();
     assertThat(worksAfterFailedSyncs(HealRules.DEFAULT, 2)).isFalse();
     assertThat(worksAfterFailedSyncs(mutant, 2)).isTrue();
   }
@@ -66,13 +61,7 @@ class BadFileTest {
 
   @Test
   void latePostOpThatClearsTheMarkOfALostCopyIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean keepsMarkOfLostCopy() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.CLEARS_LOST_COPY.rules();
     assertThat(isDirtyAfterLatePostOp(HealRules.DEFAULT)).isTrue();
     assertThat(isDirtyAfterLatePostOp(mutant)).isFalse();
   }
@@ -128,13 +117,7 @@ class BadFileTest {
 
   @Test
   void givingUpAGoodCopyForABadSourceIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean waitsForBadSources() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.GIVES_UP_GOOD_COPY.rules();
     try (ImageCase image = sourceCannotRead(Variants.production().with(mutant))) {
       assertThat(readsWithoutTheSource(image)).isFalse();
     }
@@ -181,13 +164,7 @@ class BadFileTest {
 
   @Test
   void givingUpWithoutMarksAboutOthersIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean marksOthersWhenGivingUp() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.GIVES_UP_UNMARKED.rules();
     assertThat(keepsCopyThatLostPower(Variants.production().with(mutant))).isTrue();
   }
 

@@ -2,6 +2,7 @@ package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -12,13 +13,7 @@ import org.junit.jupiter.api.Test;
 
 /** A mount dies with its last change on one member only, from which the others then copy (P1). */
 class BrokenSettlingTest {
-  private static final HealRules GROWS_AT_ONCE =
-      new HealRules() {
-        @Override
-        public boolean growsWithItsBytes() {
-          return false;
-        }
-      };
+  private static final HealRules GROWS_AT_ONCE = RepairVariant.GROWS_EARLY.rules();
 
   @Test
   void keptCopyHasNoZerosThatNobodyWrote() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.SizeRules;
 import io.lockstep.metadata.namespace.HalfCopies;
 import io.lockstep.simulation.cluster.Delays.Delay;
+import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CreateSnapshot;
@@ -52,13 +53,7 @@ class HealDuringSettlingTest {
 
   @Test
   void healDoesNotUseAnAnswerFromBeforeTheSettling() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean asksAgainAfterSettling() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.UNDOES_SETTLING.rules();
     assertCaught(
         Variants.production().with(mutant),
         race -> {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Limits;
 import io.lockstep.core.SizeRules;
+import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.Request;
@@ -27,13 +28,7 @@ class HealDuringTruncationTest {
         }
       };
 
-  private static final HealRules HASTY =
-      new HealRules() {
-        @Override
-        public boolean awaitsTruncation() {
-          return false;
-        }
-      };
+  private static final HealRules HASTY = RepairVariant.IGNORES_TRUNCATION.rules();
 
   /**
    * The step of the heal that the truncation overtakes, a write over "abc" before it, and what it
@@ -69,13 +64,7 @@ class HealDuringTruncationTest {
 
   @Test
   void holeThatEqualsTheUnhealedCopyIsSettled() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean takesDirtyMark() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.DROPS_DIRTY_MARK.rules();
 
     assertThat(copiesAfterAHole(mutant)).as("the mutant").hasSize(2);
     assertThat(copiesAfterAHole(HealRules.DEFAULT)).hasSize(1);

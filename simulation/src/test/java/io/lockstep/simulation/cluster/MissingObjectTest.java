@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.disk.SimMarkRules;
+import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.simulation.explore.SizeVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.Copy;
@@ -180,13 +181,7 @@ class MissingObjectTest {
 
   @Test
   void fetchingAnUnfinishedWriteIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean takesDirtyMark() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.DROPS_DIRTY_MARK.rules();
     assertThat(fetchEndsBesideAWrite(Variants.production())).isFalse();
     assertThat(fetchEndsBesideAWrite(Variants.production().with(mutant))).isTrue();
   }
@@ -207,13 +202,7 @@ class MissingObjectTest {
 
   @Test
   void givingUpTheLastGoodCopyIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean keepsLastCopy() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.GIVES_UP_LAST_COPY.rules();
     assertThat(readsAfterItsHolderWasAway(Variants.production())).isTrue();
     assertThat(readsAfterItsHolderWasAway(Variants.production().with(mutant))).isFalse();
   }
@@ -288,13 +277,7 @@ class MissingObjectTest {
 
   @Test
   void givingUpThoughTheSourceCannotSyncIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean needsSyncedSources() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.TRUSTS_UNSYNCED_SOURCE.rules();
     assertThat(reopensAfterTheSourceLostWrites(Variants.production())).isTrue();
     assertThat(reopensAfterTheSourceLostWrites(Variants.production().with(mutant))).isFalse();
   }
@@ -336,13 +319,7 @@ class MissingObjectTest {
 
   @Test
   void emptyingTheLastCopyIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean asksBeforeEmptying() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.EMPTIES_UNASKED.rules();
     assertThat(readsAfterASyncOfTheLastCopyFailed(Variants.production())).isTrue();
     assertThat(readsAfterASyncOfTheLastCopyFailed(Variants.production().with(mutant))).isFalse();
   }

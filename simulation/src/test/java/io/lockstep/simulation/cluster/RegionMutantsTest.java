@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.simulation.disk.SimMarkRules;
+import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.MarkRules;
@@ -153,13 +154,7 @@ class RegionMutantsTest {
   /** A write begins during a heal. It reaches only the source, which fails after the heal. */
   @Test
   void unmarkingWhatWasHealedFromAWriteUnderWayIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean takesDirtyMark() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.DROPS_DIRTY_MARK.rules();
     assertCaught(
         Variants.production().with(mutant),
         image -> {
@@ -184,13 +179,7 @@ class RegionMutantsTest {
    */
   @Test
   void unmarkingAWriteOfASealedLeaseIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean keepsMarkOfOwnWrites() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.UNMARKS_OWN_WRITES.rules();
     assertCaught(
         PlantedSizeRules.variants(HealDuringTruncationTest.ALL_AT_ONCE),
         PlantedSizeRules.variants(HealDuringTruncationTest.ALL_AT_ONCE).with(mutant),
@@ -210,13 +199,7 @@ class RegionMutantsTest {
   /** A member loses writes with its power, and a later cycle ends before its heal has begun. */
   @Test
   void clearingTheMarkOfAnEarlierRunIsCaught() {
-    MarkRules mutant =
-        new SimMarkRules() {
-          @Override
-          public boolean letsMountClearResidue() {
-            return true;
-          }
-        };
+    HealRules mutant = RepairVariant.CLEARS_RESIDUE.rules();
     assertCaught(
         Variants.production().with(mutant),
         image -> {
@@ -235,13 +218,7 @@ class RegionMutantsTest {
   /** The source of a heal loses writes with its power, and still counts as in step. */
   @Test
   void healingFromASourceThatHasRestartedIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean withholdsResidue() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.SERVES_RESIDUE.rules();
     assertCaught(
         Variants.production().with(mutant),
         image -> {

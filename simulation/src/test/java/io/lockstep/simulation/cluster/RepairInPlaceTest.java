@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.simulation.disk.SimLayerRules;
+import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.wire.message.CreateSnapshot;
@@ -33,13 +34,7 @@ class RepairInPlaceTest {
 
   @Test
   void emptyingALostCopyIsCaught() throws IOException {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean repairsInPlace() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.EMPTIES_LOST_COPY.rules();
     assertThat(readsAfterThreeFaults(Variants.production().with(mutant))).isFalse();
   }
 
@@ -70,13 +65,7 @@ class RepairInPlaceTest {
 
   @Test
   void trustingThePagesOfAFailedSyncIsCaught() {
-    HealRules mutant =
-        new HealRules() {
-          @Override
-          public boolean rewritesLostCopy() {
-            return false;
-          }
-        };
+    HealRules mutant = RepairVariant.TRUSTS_STALE_PAGES.rules();
     assertThat(isEqualAfterHealAndPowerCut(Variants.production())).isTrue();
     assertThat(isEqualAfterHealAndPowerCut(Variants.production().with(mutant))).isFalse();
   }

@@ -4,6 +4,7 @@ import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.MarkedRegions;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.repair.RepairTable;
 import java.util.List;
 
 /**
@@ -14,6 +15,11 @@ public class HealRules {
   public static final HealRules DEFAULT = new HealRules();
 
   protected HealRules() {}
+
+  /** The decisions about one copy. */
+  public RepairTable table() {
+    return RepairTable.PRODUCTION;
+  }
 
   /** The parts of a range from the source that may overwrite the local bytes. */
   public final List<Range> writable(TakenRanges taken, long from, long to) {
@@ -60,46 +66,6 @@ public class HealRules {
     return inStep ? unsettled : unsettled.union(own.missed()).union(source.missed());
   }
 
-  /** I14: whether a copy that has missed no write stays as it is if all sources miss the object. */
-  public boolean keepsLastCopy() {
-    return true;
-  }
-
-  /** I14: whether a copy that has missed nothing is spared if only its sources fail. */
-  public boolean waitsForBadSources() {
-    return true;
-  }
-
-  /** I14: whether unsynced writes count as doubtful if a source cannot sync them. */
-  public boolean needsSyncedSources() {
-    return true;
-  }
-
-  /** I14: whether a client's request empties an unusable copy only if a source has the object. */
-  public boolean asksBeforeEmptying() {
-    return true;
-  }
-
-  /** I14: whether a copy keeps its bytes after a failed write or sync. */
-  public boolean repairsInPlace() {
-    return true;
-  }
-
-  /** I14: whether settling keeps a lost copy only after a reopening. */
-  public boolean doubtsLostCopy() {
-    return true;
-  }
-
-  /** I13: whether a lost copy stays dirty after a post-op. Its disk may lack the written bytes. */
-  public boolean keepsMarkOfLostCopy() {
-    return true;
-  }
-
-  /** I5: whether a lost copy is written again before a repair relies on what it reads. */
-  public boolean rewritesLostCopy() {
-    return true;
-  }
-
   /** I14: whether a source checks the blocks that a repair only compares. */
   public boolean verifiesSource() {
     return true;
@@ -120,11 +86,6 @@ public class HealRules {
     return true;
   }
 
-  /** I14: whether a member that gives up marks all others that are out of step. */
-  public boolean marksOthersWhenGivingUp() {
-    return true;
-  }
-
   /** I14: whether a post-op learns that a member in step has no copy to sync. */
   public boolean tellsOfSkippedSyncs() {
     return true;
@@ -140,35 +101,8 @@ public class HealRules {
     return true;
   }
 
-  /** I13: whether a repair takes over the mark of an unfinished write with its bytes. */
-  public boolean takesDirtyMark() {
-    return true;
-  }
-
-  /**
-   * P3: whether a new run that is not in step refuses to be the source of an object that was dirty.
-   */
-  public boolean withholdsResidue() {
-    return true;
-  }
-
-  /** P10: whether heal discards what a source said before the object was settled here. */
-  public boolean asksAgainAfterSettling() {
-    return true;
-  }
-
-  /** P1: whether a repair makes a copy longer only by bytes that equal the source's. */
-  public boolean growsWithItsBytes() {
-    return true;
-  }
-
   /** P1: whether the source of a settling gets back the checksums that a restart has voided. */
   public boolean restoresSumsOfSource() {
-    return true;
-  }
-
-  /** P10: whether heal waits for a truncation that only its source has got so far. */
-  public boolean awaitsTruncation() {
     return true;
   }
 
@@ -182,11 +116,79 @@ public class HealRules {
     return true;
   }
 
-  /**
-   * I13: whether a write that a heal has left alone stays marked after its lease has ended. Until
-   * it is settled, a member in step may lack both the write and the mark, if the mount is of an
-   * older release.
-   */
+  // Released, and no longer asked: these decisions are rows of the table.
+
+  @Deprecated
+  public boolean keepsLastCopy() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean waitsForBadSources() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean needsSyncedSources() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean asksBeforeEmptying() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean repairsInPlace() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean doubtsLostCopy() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean keepsMarkOfLostCopy() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean rewritesLostCopy() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean marksOthersWhenGivingUp() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean takesDirtyMark() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean withholdsResidue() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean asksAgainAfterSettling() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean growsWithItsBytes() {
+    return true;
+  }
+
+  @Deprecated
+  public boolean awaitsTruncation() {
+    return true;
+  }
+
+  @Deprecated
   public boolean keepsMarkOfOwnWrites() {
     return true;
   }

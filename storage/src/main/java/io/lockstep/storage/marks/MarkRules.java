@@ -319,10 +319,8 @@ public class MarkRules {
     return !marks.pending().isEmpty();
   }
 
-  /**
-   * I13: whether a mount may clear a mark that an earlier run has left. That run may have lost
-   * writes.
-   */
+  /** No longer asked: this decision is a row of the table of repair. */
+  @Deprecated
   public boolean letsMountClearResidue() {
     return false;
   }

@@ -3,20 +3,19 @@ package io.lockstep.storage.store;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.repair.Repair;
+import io.lockstep.storage.repair.RepairNotes;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a heal needs to know of one object beside its bytes and marks. Nothing of it is durable:
- * after a crash, the heal begins anew.
+ * Holds the {@link RepairNotes} of one object, and the progress of its repair. Nothing of it is
+ * durable: after a crash, the heal begins anew.
  *
  * <pre>
- *   task     the repair that owns the object; a later one replaces an earlier one
- *   cleared  the newest dirty mark that a client or the master has cleared in this run
  *   taken    the ranges that clients changed on a WO member, which heal leaves alone (P10)
  *   rewritten how far a lost copy was written again since it failed
- *   residue  whether an earlier run left a mark, and no heal or settling has followed
  *   position how far the last repair has got, so that the next try goes on there
  *   stamp    tells other members whether the bytes have changed since they last asked
  * </pre>
@@ -33,22 +32,19 @@ public final class RepairState {
   public record Basis(boolean settling, long id) {}
 
   private final IntConsumer onTaken;
-  private boolean residue;
+  private RepairNotes notes;
   private @Nullable Basis basis;
   private long position;
   private long finalSize;
   private long stamp;
   private boolean stamped;
-  private long task;
+
   private long rewritten;
-  private boolean copiedDirty;
+
   private long changedEpoch;
 
   /** That epoch when the object last stopped. */
   private long failedEpoch;
-
-  /** The newest dirty mark that was cleared in this run, or null. */
-  private @Nullable DirtyMark cleared;
 
   private @Nullable TakenRanges taken;
   private long takenEpoch;
@@ -57,43 +53,49 @@ public final class RepairState {
    * @param onTaken called with the change of the number of ranges kept
    */
   RepairState(boolean residue, IntConsumer onTaken) {
-    this.residue = residue;
+    this.notes = RepairNotes.atStart(residue);
     this.onTaken = onTaken;
   }
 
-  // ---- task
+  public RepairNotes notes() {
+    return notes;
+  }
+
+  public void setNotes(RepairNotes next) {
+    notes = next;
+  }
 
   /** The task that repairs the object; 0 = none. */
   public long task() {
-    return task;
+    return notes.owner() == null ? 0 : notes.owner().task();
   }
 
-  void begin(long newTask) {
-    task = newTask;
+  void begin(Repair owner) {
+    notes = notes.withOwner(owner);
     finalSize = 0;
     stamped = false;
   }
 
   public void end() {
-    task = 0;
+    notes = notes.withOwner(null);
   }
 
   public boolean hasResidue() {
-    return residue;
+    return notes.residue();
   }
 
   public void forgetResidue() {
-    residue = false;
+    notes = notes.withoutResidue();
   }
 
-  /** Bytes were dirty at their source, so other members may never get them. */
+  @Deprecated
   public void noteCopiedDirty() {
-    copiedDirty = true;
+    notes = notes.withCopiedDirty(true);
   }
 
-  /** Whether this repair has copied such bytes, or a try that it continues. */
+  @Deprecated
   public boolean hasCopiedDirty() {
-    return copiedDirty;
+    return notes.copiedDirty();
   }
 
   // ---- position
@@ -106,7 +108,7 @@ public final class RepairState {
   public long resume(@Nullable Basis now, long offsetMax) {
     position = now != null && now.equals(basis) ? Math.min(position, offsetMax) : 0;
     basis = now;
-    copiedDirty &= position > 0;
+    notes = notes.withCopiedDirty(notes.copiedDirty() && position > 0);
     return position;
   }
 
@@ -172,14 +174,14 @@ public final class RepairState {
 
   /** Notes that this dirty mark was cleared, whether or not this member had it. */
   public void noteCleared(Token token, long cycle) {
-    cleared = DirtyMark.newer(cleared, new DirtyMark(token, cycle, 0));
+    notes = notes.withCleared(new DirtyMark(token, cycle, 0));
     endSettling();
   }
 
   /** Returns a source's dirty mark, or null if it was cleared meanwhile. */
+  @Deprecated
   public @Nullable DirtyMark uncleared(@Nullable DirtyMark ofSource) {
-    boolean gone = cleared != null && DirtyMark.newer(cleared, ofSource).equals(cleared);
-    return gone ? null : ofSource;
+    return notes.uncleared(ofSource);
   }
 
   // ---- what clients changed
@@ -217,6 +219,10 @@ public final class RepairState {
       onTaken.accept(-taken.count());
       taken.clear();
     }
+  }
+
+  public boolean isWrittenAt(long epoch) {
+    return takenEpoch == epoch && hasTaken();
   }
 
   boolean hasTaken() {

@@ -4,8 +4,11 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Token;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.repair.CopyState;
+import io.lockstep.storage.repair.Repair;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -196,23 +199,31 @@ public final class StoredObject {
     return repair;
   }
 
-  /**
-   * Begins a repair by this task, which replaces an earlier one. Forgets all checksums, since the
-   * bytes are about to be replaced.
-   */
+  /** Gives the object to this repair, and forgets the checksums of the bytes that it replaces. */
+  public void beginRepair(Repair owner, Regions scope) {
+    repair.begin(owner);
+    sums.distrust(scope);
+  }
+
+  /** The same for a heal of all bytes. */
   public void beginRepair(long task) {
     beginRepair(task, Regions.ALL);
   }
 
-  /** The same if only the bytes of {@code scope} are replaced. The other checksums stay. */
   public void beginRepair(long task, Regions scope) {
-    repair.begin(task);
-    sums.distrust(scope);
+    beginRepair(new Repair(Repair.Kind.HEAL, task, 0, Token.NONE), scope);
   }
 
-  /** The same for a later range of a copy. The checksums of the earlier ranges stay. */
+  @Deprecated
   public void continueRepair(long task) {
-    repair.begin(task);
+    beginRepair(task, Regions.NONE);
+  }
+
+  public CopyState.Bytes bytesState() {
+    if (isLost()) {
+      return failure() == null ? CopyState.Bytes.STALE : CopyState.Bytes.STOPPED;
+    }
+    return isUnsynced() ? CopyState.Bytes.UNSYNCED : CopyState.Bytes.SYNCED;
   }
 
   /** Whether no repair in place is possible: the file cannot be opened, or a layer is lost. */

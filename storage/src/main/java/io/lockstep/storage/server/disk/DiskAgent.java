@@ -13,6 +13,7 @@ import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.MarksFormat;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.repair.CopyRepair;
 import io.lockstep.storage.server.DaemonCounters;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.DiskSpace;
@@ -222,6 +223,10 @@ public final class DiskAgent {
 
   public MarkRules markRules() {
     return tools.markRules();
+  }
+
+  public CopyRepair repair() {
+    return new CopyRepair(healRules().table(), markRules());
   }
 
   public HealRules healRules() {

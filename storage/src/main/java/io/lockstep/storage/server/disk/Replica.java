@@ -7,6 +7,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.repair.CopyState;
+import io.lockstep.storage.store.RepairState;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.RequestTallies;
@@ -179,6 +181,19 @@ public final class Replica {
   /** Whether this member is in step, but its copy is missing or lost, and so confirms nothing. */
   public boolean lacks(StoredObject object) {
     return object.marks().copy().isUntrusted() && view.isReader();
+  }
+
+  /** The state of the object, for a request that was admitted at this epoch. */
+  public CopyState copy(StoredObject object, long epoch) {
+    RepairState repair = object.repair();
+    return new CopyState(
+        object.marks(),
+        repair.notes(),
+        object.bytesState(),
+        object.hasAdmitted(),
+        repair.isWrittenAt(epoch),
+        healClaims.holds(object.key().inode()),
+        repair.hasFailedSince(view.config().reopenedEpoch()));
   }
 
   public void checkWhole(StoredObject object) throws Outcome {

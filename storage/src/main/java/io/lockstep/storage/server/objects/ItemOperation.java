@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.repair.CopyState;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
@@ -139,18 +140,12 @@ public abstract class ItemOperation extends DiskOperation {
         }
         object.repair().noteCleared(token, cycle);
         Decision.Admit admit = (Decision.Admit) decision;
-        boolean stays =
-            byMount
-                && view.config().open()
-                && object.repair().hasResidue()
-                && !agent.markRules().letsMountClearResidue();
-        if (!admit.persist() || stays || replica.misses(object)) {
+        CopyState copy = replica.copy(object, view.epoch());
+        if (!admit.persist()
+            || !agent.repair().obeysClear(copy, view.config().open(), view.isReader(), byMount)) {
           return true;
         }
         checkUsable(object);
-        if (byMount && replica.lacks(object) && agent.healRules().keepsMarkOfLostCopy()) {
-          return true;
-        }
         if (admit.marks().dirty() != null) {
           // Only the regions of an earlier cycle go. The sender has had their bytes synced.
           object.storeSums();

@@ -7,6 +7,8 @@ import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.repair.Columns.Cause;
+import io.lockstep.storage.repair.Verdict;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
@@ -41,16 +43,34 @@ public final class ObjectReset extends DiskOperation {
   /** Resets the object for a repair that has a source, and then resumes that repair. */
   public static void before(
       DiskAgent agent, Replica replica, StoredObject object, DiskOperation repair) {
-    agent.resume(new ObjectReset(replica, object, repair, mustEmpty(agent, object)));
+    tryStart(Cause.REPAIR, agent, replica, object, repair);
   }
 
   /** Returns true if a client's operation must wait. It is resumed after the reset. */
   static boolean holds(DiskAgent agent, Replica replica, StoredObject object, DiskOperation next) {
-    if (replica.view().mode() != MemberMode.WO || !isDue(replica, object)) {
-      return false;
+    return replica.view().mode() == MemberMode.WO
+        && isDue(agent, replica, object)
+        && tryStart(Cause.CHANGE, agent, replica, object, next);
+  }
+
+  /** The same for a seal on a member in step. The set may have too few members to do without it. */
+  static boolean holdsSeal(
+      DiskAgent agent, Replica replica, StoredObject object, DiskOperation seal) {
+    boolean due =
+        replica.view().isReader()
+            && isDue(agent, replica, object)
+            && tryStart(Cause.SEAL, agent, replica, object, seal);
+    if (due) {
+      RareBranch.SEAL_RESETS_FAILED_COPY.reach();
     }
-    ObjectReset reset = new ObjectReset(replica, object, next, mustEmpty(agent, object));
-    if (reset.empties && agent.healRules().asksBeforeEmptying()) {
+    return due;
+  }
+
+  private static boolean tryStart(
+      Cause cause, DiskAgent agent, Replica replica, StoredObject object, DiskOperation next) {
+    Verdict verdict = agent.repair().onStopped(cause, !object.isUnusable());
+    ObjectReset reset = new ObjectReset(replica, object, next, verdict != Verdict.RESET);
+    if (verdict == Verdict.REPLACE_IF_HELD) {
       agent
           .otherCopies()
           .find(
@@ -65,32 +85,14 @@ public final class ObjectReset extends DiskOperation {
                       "object " + object.key() + " has failed here, and no other copy was found");
                 }
               });
-    } else {
+    } else if (verdict != Verdict.NO) {
       agent.resume(reset);
     }
-    return true;
+    return verdict != Verdict.NO;
   }
 
-  /** The same for a seal on a member in step. The set may have too few members to do without it. */
-  static boolean holdsSeal(
-      DiskAgent agent, Replica replica, StoredObject object, DiskOperation seal) {
-    boolean due = replica.view().isReader() && isDue(replica, object) && !object.isUnusable();
-    if (due) {
-      RareBranch.SEAL_RESETS_FAILED_COPY.reach();
-      agent.resume(new ObjectReset(replica, object, seal, /* empties= */ false));
-    }
-    return due;
-  }
-
-  private static boolean mustEmpty(DiskAgent agent, StoredObject object) {
-    return object.isUnusable() || !agent.healRules().repairsInPlace();
-  }
-
-  /** False if clients wrote during this heal, which would not bring their bytes back (P10). */
-  private static boolean isDue(Replica replica, StoredObject object) {
-    return object.failure() != null
-        && !object.marks().tombstone()
-        && !object.repair().taken(replica.view().epoch()).isTouched();
+  private static boolean isDue(DiskAgent agent, Replica replica, StoredObject object) {
+    return agent.repair().needsReset(replica.copy(object, replica.view().epoch()));
   }
 
   @Override
@@ -105,7 +107,7 @@ public final class ObjectReset extends DiskOperation {
     }
     replica.checkEpoch(epoch);
     // The object may have left the memory while the other members were asked.
-    if (agent.table().object(object.key()) != object || !isDue(replica, object)) {
+    if (agent.table().object(object.key()) != object || !isDue(agent, replica, object)) {
       agent.resume(next);
       return false;
     }

@@ -5,6 +5,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.storage.repair.CopyState;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
@@ -48,17 +49,12 @@ public abstract class RequestOperation extends DiskOperation {
     return agent.table().object(new ObjectKey(call.replica().set, inode));
   }
 
-  /**
-   * Refuses another member a copy that may have lost writes with the last run (P3). That member may
-   * not know of the restart yet. A closed set has no better copies.
-   */
+  /** Refuses another member a copy that may have lost writes with the last run (P3). */
   final void checkSource(DiskAgent agent, StoredObject object) throws Outcome {
     Replica.View view = replica().view();
-    boolean suspect =
-        object.repair().hasResidue() && view.config().open() && view.mode() != MemberMode.RW;
-    if (suspect
-        && call.responder().peer().role() == Role.STORAGE
-        && agent.healRules().withholdsResidue()) {
+    CopyState copy = replica().copy(object, view.epoch());
+    if (!agent.repair().servesAsSource(copy, view.config().open(), view.mode() == MemberMode.RW)
+        && call.responder().peer().role() == Role.STORAGE) {
       RareBranch.HEAL_SOURCE_HAS_RESTARTED.reach();
       throw new Outcome(
           ErrorCode.BUSY, "object " + object.key() + " is not healed since the last start");

@@ -5,6 +5,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.heal.HealEffect;
+import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
@@ -114,16 +115,16 @@ final class BlockSharing {
     private boolean synced;
 
     Borrow(Loan loan) {
-      super(BlockSharing.this.owner, share.inode(), (code, sums, object) -> end(loan, code, null));
+      super(
+          BlockSharing.this.owner, Repair.Step.WORK, share.inode(), code -> end(loan, code, null));
       this.loan = loan;
     }
 
     @Override
     boolean onRepair(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
-      checkOwner();
       if (!synced) {
         synced = true;
-        agent.sync(object(), (code, message) -> onSynced(agent, code, message));
+        syncFirst(agent);
         return false;
       }
       if (!agent.space().tryTake(loan.rowBytes(), agent.nowNs())) {
@@ -135,7 +136,7 @@ final class BlockSharing {
     @Override
     public void onCommitted(DiskAgent agent) throws IOException, Outcome {
       owner.replica().checkEpoch(owner.epoch());
-      checkOwner();
+      check(verdict(agent));
       boolean given = !agent.isSyncing(object()) && loan.tryGiveTo(object());
       end(loan, ErrorCode.OK, given ? loan.rest() : null);
     }

@@ -3,6 +3,7 @@ package io.lockstep.storage.server.repair;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.DbBatch;
@@ -59,8 +60,8 @@ final class Borrowing {
   private abstract class AtRest extends RepairOperation {
     private int syncs;
 
-    AtRest(long inode, Runnable onEnded) {
-      super(Borrowing.this.owner, inode, (code, sums, object) -> onEnded.run());
+    AtRest(Repair.Step step, long inode, Runnable onEnded) {
+      super(Borrowing.this.owner, step, inode, code -> onEnded.run());
     }
 
     abstract void act(DiskAgent agent, boolean atRest) throws IOException, Outcome;
@@ -80,7 +81,7 @@ final class Borrowing {
         act(agent, atRest);
       } else {
         syncs++;
-        agent.sync(object(), (code, message) -> onSynced(agent, code, message));
+        syncFirst(agent);
       }
     }
   }
@@ -89,7 +90,7 @@ final class Borrowing {
     private final BitSet blocks;
 
     Lend(long inode, BitSet blocks) {
-      super(inode, Borrowing.this::next);
+      super(Repair.Step.LEND, inode, Borrowing.this::next);
       this.blocks = blocks;
     }
 
@@ -112,6 +113,7 @@ final class Borrowing {
 
     Take(HealLoan loan) {
       super(
+          Repair.Step.WORK,
           borrow.inode(),
           () -> {
             loan.close();
@@ -123,7 +125,6 @@ final class Borrowing {
     /** Borrowed blocks may be wrong until they are compared. No later try may keep them (P2). */
     @Override
     boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
-      checkOwner();
       ObjectMarks marks = object().marks();
       int self = owner.replica().view().member();
       if (marks.healing() && !marks.hasPendingFor(self) && agent.healRules().notesMissedSyncs()) {
@@ -135,12 +136,12 @@ final class Borrowing {
 
     @Override
     void act(DiskAgent agent, boolean atRest) throws IOException, Outcome {
-      checkOwner();
+      check(verdict(agent));
       if (atRest && object().marks().healing()) {
         loan.giveTo(
             object(), range -> agent.healRules().writable(taken(), range.offset(), range.end()));
       }
-      done(NO_SUMS);
+      done();
     }
   }
 }

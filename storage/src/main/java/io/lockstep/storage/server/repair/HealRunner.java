@@ -5,12 +5,14 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Token;
 import io.lockstep.storage.heal.Found;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.HealTurns;
 import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.Listings;
@@ -84,10 +86,10 @@ public final class HealRunner implements RepairSteps.Machine {
             view.config().readers().stream().map(Member::id).toList(),
             compared,
             this::hasSecondLevel);
+    Repair first = new Repair(Repair.Kind.HEAL, 1, view.epoch(), Token.NONE);
     // Addresses may change within an epoch, so they are looked up for each call.
     this.steps =
-        new RepairSteps(
-            context, replica, view.epoch(), null, member -> replica.view().address(member), this);
+        new RepairSteps(context, replica, first, member -> replica.view().address(member), this);
   }
 
   private boolean hasSecondLevel() {

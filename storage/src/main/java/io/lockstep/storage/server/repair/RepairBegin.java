@@ -4,18 +4,18 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
-import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.heal.SourceState;
-import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.repair.Repair;
+import io.lockstep.storage.repair.Verdict;
 import io.lockstep.storage.server.disk.DiskAgent;
-import io.lockstep.storage.server.objects.ObjectReset;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.RepairState;
 import io.lockstep.wire.Convert;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -27,71 +27,37 @@ import org.jspecify.annotations.Nullable;
 final class RepairBegin extends RepairOperation {
   private final HealEffect.Begin begin;
   private final SourceState source;
-  private final boolean mayBeKept;
 
   private final BiConsumer<ErrorCode, Regions> then;
   private Regions scope = Regions.ALL;
 
   /**
-   * @param mayBeKept whether the copy may have to serve as it is, if the repair is broken off
    * @param then gets the bytes that are still to be compared
    */
-  RepairBegin(
-      Owner owner, HealEffect.Begin begin, boolean mayBeKept, BiConsumer<ErrorCode, Regions> then) {
-    super(owner, begin.inode(), (code, sums, object) -> then.accept(code, Regions.ALL));
+  RepairBegin(Owner owner, HealEffect.Begin begin, BiConsumer<ErrorCode, Regions> then) {
+    super(owner, Repair.Step.BEGIN, begin.inode(), code -> then.accept(code, Regions.ALL));
     this.begin = begin;
     this.source = begin.source();
-    this.mayBeKept = mayBeKept;
-
     this.then = then;
   }
 
-  /**
-   * A heal can reset a stopped object, but not if a client wrote to it at this epoch: the source
-   * may not have those bytes yet.
-   */
   @Override
-  boolean servesStopped(DiskAgent agent) {
-    boolean replaceable = !owner.settling() || object().marks().isMissing();
-    return replaceable && !taken().isTouched();
+  Verdict verdict(DiskAgent agent) {
+    return agent.repair().onStep(Repair.Step.BEGIN, owner.repair(), copy(), source.newest());
   }
 
   @Override
   boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
-    if (object().hasAdmitted()) {
-      agent.resume(this);
-      return false;
-    }
-    checkSeal(object().marks().newest());
-    checkSeal(source.newest());
-    checkNotSettling();
-    checkClaim(agent);
-    if (object().failure() != null && !object().marks().tombstone()) {
-      RareBranch.HEAL_RESETS_FAILED_COPY.reach();
-      ObjectReset.before(agent, owner.replica(), object(), this);
-      return false;
-    }
-    if (rewritesFirst(agent)) {
-      return false;
-    }
-    if (!object().exists() && !object().marks().tombstone() && source.sizeBytes() > 0) {
+    if (!object().exists() && source.sizeBytes() > 0) {
       agent.space().inodes().checkRoomForRepair();
     }
     scope = scope(agent);
-    Decision decision =
+    Set<Integer> missedBy = behind();
+    missedBy.retainAll(source.missedBy());
+    ObjectMarks next =
         agent
-            .markRules()
-            .onRepairBegin(
-                object().marks(),
-                source.newest(),
-                object().repair().uncleared(begin.sourceDirty()),
-                outOfStep(source.missedBy()),
-                owner.epoch(),
-                scope);
-    if (decision instanceof Decision.Refuse refuse) {
-      throw new Outcome(refuse.code(), "object " + object().key() + " is dead here");
-    }
-    ObjectMarks next = ((Decision.Admit) decision).marks();
+            .repair()
+            .onBegin(owner.repair(), copy(), source.newest(), begin.sourceDirty(), missedBy, scope);
     // A mount may have sent a newer label since the source was asked.
     if (source.label().getLayout().getChanges() >= next.label().getLayout().getChanges()) {
       next = agent.labelled(next, source.label());
@@ -101,14 +67,6 @@ final class RepairBegin extends RepairOperation {
       agent.putMarks(owner.replica(), object(), next, batch, true);
     }
     return true;
-  }
-
-  private void checkClaim(DiskAgent agent) throws Outcome {
-    boolean stale = !owner.settling() && !owner.replica().healClaims.holds(begin.inode());
-    if (stale && agent.healRules().asksAgainAfterSettling()) {
-      RareBranch.HEAL_OVERTAKEN_BY_SETTLING.reach();
-      throw new Outcome(ErrorCode.CONFLICT, "the object was settled meanwhile");
-    }
   }
 
   private Regions scope(DiskAgent agent) throws Outcome {
@@ -138,22 +96,19 @@ final class RepairBegin extends RepairOperation {
     owner.replica().healClaims.end(begin.inode());
     HealRules rules = agent.healRules();
     boolean superseded = rules.isSuperseded(taken(), source.newest());
-    if (owner.settling() || superseded) {
+    if (!owner.repair().isHeal() || superseded) {
       object().repair().clearTaken();
     }
     if (taken().missesCutTo(source.sizeBytes())) {
-      awaitTruncation(agent);
+      check(agent.repair().onShortSource(owner.repair()));
     }
     // The last try has left alone what the former holder wrote.
     long offsetMax = superseded || !rules.keepsPosition() ? 0 : object().sizeBytes();
     long offset = object().repair().resume(basis(), offsetMax - offsetMax % Limits.BLOCK_BYTES);
     Regions rest = scope.narrowedTo(Regions.of(offset, Long.MAX_VALUE));
-    if (begin.continues()) {
-      object().continueRepair(owner.task());
-    } else {
-      object().beginRepair(owner.task(), distrusted(rest));
-    }
-    resize(rules);
+    // A later range of a copy keeps the checksums of the earlier ones.
+    object().beginRepair(owner.repair(), begin.continues() ? Regions.NONE : distrusted(rest));
+    resize(rules, agent.repair().growsAtOnce(owner.repair(), begin.missedNothing()));
     then.accept(ErrorCode.OK, rest);
   }
 
@@ -168,16 +123,16 @@ final class RepairBegin extends RepairOperation {
   }
 
   private RepairState.@Nullable Basis basis() {
-    if (!owner.settling()) {
+    if (owner.repair().isHeal()) {
       return new RepairState.Basis(false, Math.min(owner.epoch(), owner.replica().unbrokenEpoch()));
     }
     return source.stamp() == 0 ? null : new RepairState.Basis(true, source.stamp());
   }
 
-  private void resize(HealRules rules) throws Outcome {
+  private void resize(HealRules rules, boolean growsAtOnce) throws Outcome {
     long sourceSize = source.sizeBytes();
     long target = rules.targetSize(taken(), object().sizeBytes(), sourceSize);
-    if (target > object().sizeBytes() && mayBeKept && rules.growsWithItsBytes()) {
+    if (target > object().sizeBytes() && !growsAtOnce) {
       object().repair().setFinalSize(target);
     } else if (target != object().sizeBytes()) {
       object().truncate(target);

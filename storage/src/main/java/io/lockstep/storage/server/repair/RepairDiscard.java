@@ -4,13 +4,14 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DiskAgent;
-import io.lockstep.storage.server.objects.ObjectReset;
 import io.lockstep.storage.server.replicas.QuarantineKeeper;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.message.Owner;
 import java.io.IOException;
+import java.util.function.Consumer;
 
 /**
  * Removes an object that the set has deleted and forgotten since this copy was made (P30). It
@@ -20,29 +21,15 @@ import java.io.IOException;
 final class RepairDiscard extends RepairOperation {
   private final QuarantineKeeper quarantine;
 
-  RepairDiscard(Owner owner, long inode, QuarantineKeeper quarantine, Listener listener) {
-    super(owner, inode, listener);
+  RepairDiscard(Owner owner, long inode, QuarantineKeeper quarantine, Consumer<ErrorCode> then) {
+    super(owner, Repair.Step.DISCARD, inode, then);
     this.quarantine = quarantine;
-  }
-
-  @Override
-  boolean servesStopped(DiskAgent agent) {
-    return true;
   }
 
   @Override
   boolean onRepair(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
     StoredObject object = object();
-    long inode = object.key().inode();
-    checkNotSettling();
-    if (object.hasAdmitted() || taken().isTouched() || !owner.replica().healClaims.holds(inode)) {
-      throw new Outcome(ErrorCode.CONFLICT, "the object has changed since its source was asked");
-    }
-    if (object.failure() != null && !object.marks().tombstone()) {
-      ObjectReset.before(agent, owner.replica(), object, this);
-      return false;
-    }
-    owner.replica().healClaims.end(inode);
+    owner.replica().healClaims.end(object.key().inode());
     if (!object.exists() && isOnlyFence(object.marks())) {
       return true;
     }
@@ -67,6 +54,6 @@ final class RepairDiscard extends RepairOperation {
 
   @Override
   public void onCommitted(DiskAgent agent) {
-    sync(agent);
+    sync(agent, this::done);
   }
 }

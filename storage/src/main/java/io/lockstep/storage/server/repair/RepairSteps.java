@@ -7,11 +7,12 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
-import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.repair.CopyRepair;
+import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
@@ -83,7 +84,7 @@ final class RepairSteps {
   private final DaemonContext context;
   private final Replica replica;
   private final long epoch;
-  private final @Nullable Token seal;
+  private final Repair first;
   private final Source source;
   private final long sourceSet;
   private final OwnReads own;
@@ -97,19 +98,14 @@ final class RepairSteps {
   private final Map<Long, RepairSync.Reserved> reserved = new HashMap<>();
 
   /**
-   * @param seal the token of a settling, or null for a heal
+   * @param first the other repairs differ from this one only by their task
    */
   RepairSteps(
-      DaemonContext context,
-      Replica replica,
-      long epoch,
-      @Nullable Token seal,
-      Source source,
-      Machine machine) {
+      DaemonContext context, Replica replica, Repair first, Source source, Machine machine) {
     this.context = context;
     this.replica = replica;
-    this.epoch = epoch;
-    this.seal = seal;
+    this.epoch = first.epoch();
+    this.first = first;
     this.source = source;
     this.sourceSet = source.set(replica.set);
     this.own = new OwnReads(context, sourceSet);
@@ -126,17 +122,13 @@ final class RepairSteps {
           new RepairBegin(
               owner(begin.task()),
               begin,
-              /* mayBeKept= */ (seal != null || begin.missedNothing())
-                  && !copiesOther(begin.inode()),
               (code, scope) ->
                   context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
     } else if (effect instanceof HealEffect.GiveUp giveUp) {
       giveUp(giveUp, giveUp.holders().iterator(), /* syncFailed= */ false);
     } else if (effect instanceof HealEffect.DeleteLocal delete) {
       submit(
-          delete.inode(),
-          RepairOperation.delete(
-              owner(delete.task()), delete.inode(), delete.token(), done(delete.task())));
+          delete.inode(), new RepairEnd.Delete(owner(delete.task()), delete, done(delete.task())));
     } else if (effect instanceof HealEffect.Discard discard) {
       submit(
           discard.inode(),
@@ -162,14 +154,7 @@ final class RepairSteps {
     } else if (effect instanceof HealEffect.Finish finish) {
       badCopies.remove(finish.inode());
       submit(
-          finish.inode(),
-          RepairOperation.finish(
-              owner(finish.task()),
-              finish.inode(),
-              finish.ownDirty(),
-              finish.keepsDirty(),
-              copiesOther(finish.inode()),
-              done(finish.task())));
+          finish.inode(), new RepairEnd.Finish(owner(finish.task()), finish, done(finish.task())));
     } else {
       throw Check.unreachable("%s is no step on an object", effect);
     }
@@ -187,22 +172,13 @@ final class RepairSteps {
   void keep(long inode, long task, Consumer<ErrorCode> onEnded) {
     submit(
         inode,
-        RepairOperation.keep(
-            owner(task),
-            inode,
-            (code, sums, object) -> context.toControl(() -> onEnded.accept(code))));
+        new RepairEnd.Keep(
+            owner(task), inode, code -> context.toControl(() -> onEnded.accept(code))));
   }
 
   /** Gives up a failed repair, so that another repair can take the object. */
   void abandon(long inode, long task, Runnable onEnded) {
-    submit(
-        inode,
-        RepairOperation.abandon(
-            owner(task), inode, (code, sums, object) -> context.toControl(onEnded)));
-  }
-
-  private boolean copiesOther(long inode) {
-    return source.inode(inode) != inode || sourceSet != replica.set;
+    submit(inode, new RepairEnd.Abandon(owner(task), inode, code -> context.toControl(onEnded)));
   }
 
   private void submit(long inode, DiskOperation operation) {
@@ -212,9 +188,7 @@ final class RepairSteps {
   private RepairOperation.Owner owner(long task) {
     return new RepairOperation.Owner(
         replica,
-        epoch,
-        task,
-        seal,
+        new Repair(first.kind(), task, epoch, first.seal()),
         this::onFailure,
         inode -> context.toControl(() -> badCopies.put(inode, task)));
   }
@@ -224,8 +198,8 @@ final class RepairSteps {
     context.toControl(() -> machine.onFailure(inode, cause));
   }
 
-  private RepairOperation.Listener done(long task) {
-    return (code, sums, object) -> context.toControl(() -> machine.onDone(task, code));
+  private Consumer<ErrorCode> done(long task) {
+    return code -> context.toControl(() -> machine.onDone(task, code));
   }
 
   private void ask(long inode, int member, Request.Builder request, Consumer<Reply> onReply) {
@@ -289,7 +263,7 @@ final class RepairSteps {
                   regions(state.getUnsettledRegions()),
                   regions(state.getMissedRegions()),
                   state.getStamp(),
-                  takenOver(state),
+                  dirty(state),
                   state.getLabel()));
         });
   }
@@ -297,7 +271,8 @@ final class RepairSteps {
   /** A copy for a snapshot or a clone reserves nothing. */
   private void noteReserved(long inode, ObjectState state) {
     ByteString encoded = state.getReservedRegions();
-    Regions regions = encoded.isEmpty() || copiesOther(inode) ? Regions.NONE : regions(encoded);
+    Regions regions =
+        encoded.isEmpty() || first.kind() == Repair.Kind.COPY ? Regions.NONE : regions(encoded);
     if (regions.isEmpty() || regions.next(Limits.FILE_BYTES_MAX) != null) {
       reserved.remove(inode);
     } else {
@@ -309,19 +284,6 @@ final class RepairSteps {
     return object.getDirty()
         ? new DirtyMark(Convert.token(object.getDirtyToken()), object.getDirtyCycle(), 0)
         : null;
-  }
-
-  private @Nullable DirtyMark takenOver(ObjectState state) {
-    return context.disks().get(0).healRules().takesDirtyMark() ? dirty(state) : null;
-  }
-
-  /**
-   * The mark of a change that may be under way at the source (I13). A seal does not hold back the
-   * next lease while a missing copy is fetched. The token of that lease then ends the repair.
-   */
-  private @Nullable DirtyMark markOfChange(long inode, ObjectState state) {
-    DirtyMark dirty = copiesOther(inode) ? null : takenOver(state);
-    return dirty != null && (seal == null || seal.isOlderThan(dirty.token())) ? dirty : null;
   }
 
   static Set<Integer> missedBy(ObjectState state) {
@@ -382,12 +344,12 @@ final class RepairSteps {
           }
           submit(
               effect.inode(),
-              RepairOperation.write(
+              new RepairWrite(
                   owner(effect.task()),
                   effect.inode(),
                   new Range(effect.offset(), effect.offset() + effect.length()),
                   payload,
-                  markOfChange(effect.inode(), reply.getObjectState()),
+                  dirty(reply.getObjectState()),
                   done(effect.task())));
         });
   }
@@ -403,9 +365,7 @@ final class RepairSteps {
           Request.newBuilder().setSyncObjects(sync),
           reply -> {
             boolean synced = Replies.isOk(reply) && reply.getSyncObjects().getFailuresCount() == 0;
-            boolean needed =
-                effect.sourceDirty() != null
-                    && context.disks().get(0).healRules().needsSyncedSources();
+            boolean needed = effect.sourceDirty() != null;
             if (Replies.isOk(reply) || !needed) {
               giveUp(effect, unsynced, syncFailed || (needed && !synced));
             } else {
@@ -413,12 +373,22 @@ final class RepairSteps {
             }
           });
     } else {
-      RepairGiveUp.Findings findings =
-          new RepairGiveUp.Findings(badCopies.containsKey(effect.inode()), syncFailed);
+      CopyRepair.Findings findings =
+          new CopyRepair.Findings(
+              !effect.holders().isEmpty(),
+              effect.missedNothing(),
+              badCopies.containsKey(effect.inode()),
+              syncFailed,
+              effect.sourceDirty(),
+              effect.missedBy());
       submit(
           effect.inode(),
           new RepairGiveUp(
-              owner(effect.task()), effect, findings, this::tryReopen, done(effect.task())));
+              owner(effect.task()),
+              effect.inode(),
+              findings,
+              this::tryReopen,
+              done(effect.task())));
     }
   }
 
@@ -485,12 +455,10 @@ final class RepairSteps {
           });
       submit(
           effect.inode(),
-          RepairOperation.hash(
+          new RepairHash(
               owner(effect.task()),
-              effect.inode(),
-              effect.offset(),
-              effect.blocks(),
-              (code, sums, object) ->
+              effect,
+              (code, sums) ->
                   context.toControl(
                       () -> {
                         local = sums;
@@ -504,18 +472,21 @@ final class RepairSteps {
       if (missing > 0) {
         return;
       }
-      DirtyMark dirty = failure.isOk() ? markOfChange(effect.inode(), source.getState()) : null;
-      if (dirty == null) {
+      DirtyMark dirty = failure.isOk() ? dirty(source.getState()) : null;
+      // An unfinished change may be why the blocks are equal.
+      if (!context.disk(effect.inode()).repair().takesMark(first, dirty)) {
         end();
         return;
       }
       submit(
           effect.inode(),
-          RepairOperation.takeOver(
+          new RepairWrite(
               owner(effect.task()),
               effect.inode(),
+              new Range(0, 0),
+              Payload.EMPTY,
               dirty,
-              (marked, sums, object) ->
+              marked ->
                   context.toControl(
                       () -> {
                         failure = marked;

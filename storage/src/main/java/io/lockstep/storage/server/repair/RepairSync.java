@@ -5,9 +5,11 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.ReservedSpace;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,22 +37,21 @@ final class RepairSync extends RepairOperation {
   /** The reserved blocks before this offset are preallocated. */
   private long offset;
 
-  RepairSync(Owner owner, long inode, Reserved reserved, Listener listener) {
-    super(owner, inode, listener);
+  RepairSync(Owner owner, long inode, Reserved reserved, Consumer<ErrorCode> then) {
+    super(owner, Repair.Step.WORK, inode, then);
     this.reserved = reserved;
   }
 
   @Override
   boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
-    checkOwner();
     growTo(Long.MAX_VALUE);
     if (agent.reserves() && tryReserveMore(agent)) {
       agent.resume(this);
       return false;
     }
     // Settling is repeated if another member fails. A heal is repeated for a new mark.
-    object().repair().advanceTo(owner.settling() ? Long.MAX_VALUE : 0);
-    sync(agent);
+    object().repair().advanceTo(owner.repair().isHeal() ? 0 : Long.MAX_VALUE);
+    sync(agent, this::done);
     return false;
   }
 
@@ -60,7 +61,7 @@ final class RepairSync extends RepairOperation {
     }
     ReservedSpace reservation = object().reservation();
     if (offset == 0) {
-      reservation.adopt(reserved.regions(), owner.settling() ? 0 : owner.epoch());
+      reservation.adopt(reserved.regions(), owner.repair().isHeal() ? owner.epoch() : 0);
     }
     Range next = reservation.regions().next(offset);
     if (next == null) {
@@ -75,7 +76,7 @@ final class RepairSync extends RepairOperation {
             || (needed <= agent.space().availableBytes(agent.nowNs())
                 && agent.space().tryTake(needed, agent.nowNs())
                 && reservation.tryPreallocate(step));
-    if (!held && reserved.onDisk && !owner.settling()) {
+    if (!held && reserved.onDisk && owner.repair().isHeal()) {
       throw new Outcome(
           ErrorCode.NO_SPACE,
           "the disk of this member has no room for what fallocate has reserved");

@@ -9,6 +9,7 @@ import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
@@ -45,7 +46,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
 
   /**
    * @param fromSet the replica set of the object that is copied
-   * @param task a negative number that was never used before
+   * @param task a number that was never used before
    */
   SettleRunner(
       DaemonContext context,
@@ -65,14 +66,9 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
             ? Settler.fromOther(
                 request.getInode(), task, request.getSource(), range(request), isSource())
             : new Settler(request.getInode(), task, request.getSource());
-    this.steps =
-        new RepairSteps(
-            context,
-            call.replica(),
-            request.getEpoch(),
-            Convert.token(request.getToken()),
-            this,
-            this);
+    Repair.Kind kind = copiesOther() ? Repair.Kind.COPY : Repair.Kind.SETTLE;
+    Repair repair = new Repair(kind, task, request.getEpoch(), Convert.token(request.getToken()));
+    this.steps = new RepairSteps(context, call.replica(), repair, this, this);
   }
 
   long leftBytes() {

@@ -111,6 +111,6 @@ public final class Settlings {
   }
 
   private SettleRunner runner(RequestOperation.Call call, SettleObject request, long fromSet) {
-    return new SettleRunner(context, turns, call, request, fromSet, --lastTask);
+    return new SettleRunner(context, turns, call, request, fromSet, ++lastTask);
   }
 }
