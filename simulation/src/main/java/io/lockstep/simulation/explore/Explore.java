@@ -110,6 +110,7 @@ public final class Explore implements Callable<Integer> {
         CommandSpec.create()
             .addSubcommand("eager-lock", new CommandLine(new Explore()))
             .addSubcommand("outage", new CommandLine(new ExploreOutage()))
+            .addSubcommand("repair", new CommandLine(new ExploreRepair()))
             .addSubcommand("sizes", new CommandLine(new ExploreSizes()));
     CommandSpec lockstep =
         CommandSpec.create().name("lockstep").addSubcommand("explore", new CommandLine(explore));
@@ -146,10 +147,7 @@ public final class Explore implements Callable<Integer> {
   }
 
   private int within(String option, int value, int min, int max) {
-    if (value < min || value > max) {
-      throw misuse("%s is %d, expected %d to %d", option, value, min, max);
-    }
-    return value;
+    return Output.within(spec, option, value, min, max);
   }
 
   @FormatMethod

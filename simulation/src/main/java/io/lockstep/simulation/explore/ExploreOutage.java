@@ -1,13 +1,10 @@
 package io.lockstep.simulation.explore;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import java.io.PrintWriter;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** The command {@code lockstep explore outage}. Confined to the main thread. */
@@ -52,21 +49,10 @@ final class ExploreOutage implements Callable<Integer> {
 
   @Override
   public Integer call() throws JsonProcessingException {
-    if (faults < 0 || faults > FAULTS_MAX) {
-      throw new ParameterException(
-          spec.commandLine(), "--faults is " + faults + ", expected 0 to " + FAULTS_MAX);
-    }
+    Output.within(spec, "--faults", faults, 0, FAULTS_MAX);
     Explorer.Result result =
         new Explorer<>(new OutageWorld(variant, faults), STATES_MAX, 0, Output::tellProgress)
             .explore();
-    PrintWriter out = spec.commandLine().getOut();
-    if (format == Output.Format.json) {
-      out.println(new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(result));
-    } else {
-      result.found().forEach(found -> Output.print(found, out));
-      out.println(Exploration.verdict(result));
-    }
-    out.flush();
-    return result.whole() && result.found().isEmpty() ? 0 : 1;
+    return Output.report(result, format, spec);
   }
 }

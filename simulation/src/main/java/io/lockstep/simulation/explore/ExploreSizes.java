@@ -10,7 +10,6 @@ import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** The command {@code lockstep explore sizes}. Confined to the main thread. */
@@ -101,12 +100,7 @@ final class ExploreSizes implements Callable<Integer> {
   }
 
   private int within(String option, int value, int min) {
-    if (value < min || value > SizeBounds.MAX) {
-      throw new ParameterException(
-          spec.commandLine(),
-          option + " is " + value + ", expected " + min + " to " + SizeBounds.MAX);
-    }
-    return value;
+    return Output.within(spec, option, value, min, SizeBounds.MAX);
   }
 
   private static void print(SizeExploration exploration, PrintWriter out) {

@@ -1,6 +1,10 @@
 package io.lockstep.simulation.explore;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.PrintWriter;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
 
 /** How the commands of {@code lockstep explore} show their work. Immutable. */
 final class Output {
@@ -10,6 +14,29 @@ final class Output {
   }
 
   private Output() {}
+
+  /** Returns the value of an option, or ends the command as misuse. */
+  static int within(CommandSpec spec, String option, int value, int min, int max) {
+    if (value < min || value > max) {
+      throw new ParameterException(
+          spec.commandLine(), option + " is " + value + ", expected " + min + " to " + max);
+    }
+    return value;
+  }
+
+  /** Returns the exit code. */
+  static int report(Explorer.Result result, Format format, CommandSpec spec)
+      throws JsonProcessingException {
+    PrintWriter out = spec.commandLine().getOut();
+    if (format == Format.json) {
+      out.println(new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(result));
+    } else {
+      result.found().forEach(found -> print(found, out));
+      out.println(Exploration.verdict(result));
+    }
+    out.flush();
+    return result.whole() && result.found().isEmpty() ? 0 : 1;
+  }
 
   static void print(Explorer.Found found, PrintWriter out) {
     out.printf("%s, after %d steps:%n", found.kind(), found.trace().size());

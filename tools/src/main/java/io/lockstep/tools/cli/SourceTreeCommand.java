@@ -32,7 +32,7 @@ abstract class SourceTreeCommand implements Callable<Integer> {
   @Command(
       name = "explore",
       description = {
-        "Tries every order of events of a state machine: eager-lock, sizes or outage.",
+        "Tries every order of events of a state machine: eager-lock, repair, sizes or outage.",
         "Shows the shortest way to a violation. In the source tree only. Its options: "
             + "lockstep explore NAME --help"
       },

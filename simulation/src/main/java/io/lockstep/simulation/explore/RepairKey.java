@@ -1,0 +1,52 @@
+package io.lockstep.simulation.explore;
+
+import io.lockstep.core.Token;
+import io.lockstep.storage.marks.DirtyMark;
+import io.lockstep.storage.marks.MarkedRegions;
+import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Pending;
+import io.lockstep.storage.marks.Regions;
+import java.util.List;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The key of a {@link RepairWorld}, without the numbers that only rise. Confined to its caller.
+ *
+ * @param order the members by their state, so that worlds are equal if only their ids differ
+ */
+record RepairKey(StringBuilder text, long epoch, List<RepairMember> order) {
+  void addMembers(IntPredicate which) {
+    order.forEach(member -> text.append(which.test(member.id) ? 'y' : 'n'));
+  }
+
+  void addPending(ObjectMarks marks) {
+    for (RepairMember member : order) {
+      Pending mark = marks.pending().get(member.id);
+      text.append(mark == null ? '-' : mark.epoch() == epoch ? 'y' : 'n');
+    }
+  }
+
+  @SuppressWarnings("EnumOrdinal") // Keys are not stored.
+  void add(@Nullable Object... parts) {
+    for (Object part : parts) {
+      if (part instanceof Boolean flag) {
+        text.append(flag ? 'y' : 'n');
+      } else if (part instanceof Enum<?> value) {
+        text.append((char) value.ordinal());
+      } else if (part instanceof Token token) {
+        text.append((char) token.sequence());
+      } else if (part instanceof DirtyMark mark) {
+        text.append((char) mark.token().sequence()).append((char) mark.cycle());
+      } else if (part instanceof Regions regions) {
+        add(regions.covers(0, 1), regions.covers(RepairMember.BLOCK, RepairMember.BLOCK + 1));
+      } else if (part instanceof ObjectMarks marks) {
+        MarkedRegions regions = marks.regions();
+        add(marks.newest(), marks.dirty(), marks.copy(), regions.unsettled(), regions.missed());
+
+      } else {
+        text.append(part == null ? "-" : part).append(',');
+      }
+    }
+  }
+}
