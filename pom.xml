@@ -47,8 +47,8 @@
     <junit.version>5.14.4</junit.version>
     <lincheck.version>3.7</lincheck.version>
     <logback.version>1.5.38</logback.version>
-    <micrometer.version>1.17.2</micrometer.version>
-    <netty.version>4.2.18.Final</netty.version>
+    <micrometer.version>1.17.4</micrometer.version>
+    <netty.version>4.2.22.Final</netty.version>
     <picocli.version>4.7.7</picocli.version>
     <progressbar.version>0.10.2</progressbar.version>
     <protobuf.version>4.36.1</protobuf.version>
