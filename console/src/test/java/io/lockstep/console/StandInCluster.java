@@ -149,6 +149,11 @@ final class StandInCluster {
     switch (request.getBodyCase()) {
       case CLUSTER_STATUS -> reply.setClusterStatus(status);
       case LIST_MASTERS -> reply.setListMasters(masters);
+      case STAT_FILESYSTEM ->
+          reply
+              .getStatFilesystemBuilder()
+              .setAvailableBytes(
+                  status.getDaemonsList().stream().mapToLong(DaemonRow::getFreeBytes).sum() / 3);
       case LIST_MOVES -> reply.getListMovesBuilder().setRepairAfterMs(600_000);
       default -> {}
     }

@@ -44,8 +44,8 @@ public final class Precautions {
       if (!bare.isEmpty()) {
         found.add(
             new Finding(
-                "volume " + Words.some(bare),
-                "has no snapshot or backup",
+                (bare.size() == 1 ? "volume " : "volumes ") + Words.some(bare),
+                (bare.size() == 1 ? "has" : "have") + " no snapshot or backup",
                 "replicas do not bring back a file that was deleted or overwritten",
                 "see lockstep help snapshot schedule"));
       }
