@@ -81,9 +81,9 @@ public final class FileNames {
     return offset == 0 ? "" : " (its part from byte " + offset + " on)";
   }
 
-  /** What to call a file that was deleted, or has no name because it is only open. */
+  /** What to call a file without a name: it is deleted, only open, or kept for a snapshot. */
   public static String nameless(long inode) {
-    return "inode " + inode + " (deleted)";
+    return "inode " + inode + " (deleted, or only in a snapshot)";
   }
 
   public Name of(long inode) {

@@ -72,7 +72,9 @@ public final class Quickstart {
                 StandardOpenOption.WRITE);
         FileLock lock = channel.tryLock()) {
       if (lock == null) {
-        throw UserError.failed("another quickstart is at work in %s", directory.top());
+        throw UserError.failed(
+            "another quickstart is at work in %s; wait for it, or end it with Ctrl-C",
+            directory.top());
       }
       startLocked(mountPoint, masters);
     }

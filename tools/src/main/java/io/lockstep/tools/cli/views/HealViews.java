@@ -125,7 +125,7 @@ public final class HealViews {
         done,
         done + left,
         replica.getHealBytes(),
-        done == 0 ? 0 : replica.getHealMs() * left / done,
+        done == 0 || !daemon.getAlive() ? 0 : replica.getHealMs() * left / done,
         replica.getSettleLeftBytes(),
         stall.isEmpty() ? note(replica) : stall,
         !stall.isEmpty());
