@@ -360,7 +360,7 @@ public final class Machine {
         throw e;
       }
       throw UserError.failed(
-          "%s; it keeps running, and needs a majority of the masters: run lockstep cluster start on their machines; if they run: lockstep doctor",
+          "%s; it keeps running, and needs a majority of the masters: run lockstep cluster start on their machines, and then here again, which brings back the mounts; if they run: lockstep doctor",
           e.getMessage());
     }
   }

@@ -33,6 +33,14 @@ if ((EUID == 0)) && findmnt --fstab -t lockstep,fuse.lockstep -M "$2" >/dev/null
       fi
 exec "$0" mount --dir "$1" --wait 60s\s""";
 
+  /** The flags that a remount can change, each with its default first. */
+  private static final List<List<String>> FLAGS =
+      List.of(
+          List.of("rw", "ro"),
+          List.of("exec", "noexec"),
+          List.of("nosuid", "suid"),
+          List.of("nodev", "dev"));
+
   private final LocalCluster cluster;
   private final Consumer<String> progress;
   private final Path state = ClusterDirectory.state();
@@ -48,16 +56,15 @@ exec "$0" mount --dir "$1" --wait 60s\s""";
     Path machine = cluster.directory().top().toRealPath();
     List<StoppedMount> noted = new ArrayList<>();
     for (ReadyFile live : local.mounts()) {
-      StoppedMount mount =
-          new StoppedMount(Path.of(live.address()), machine, live.mountArguments(), 0, false);
+      Path directory = Path.of(live.address());
       try {
-        if (new MountPoint(mount.directory()).isThere()) {
+        if (new MountPoint(directory).isThere()) {
+          StoppedMount mount = new StoppedMount(directory, machine, arguments(live), 0, false);
           mount.write(state);
           noted.add(mount);
         }
       } catch (IOException e) {
-        progress.accept(
-            "no start will mount " + mount.directory() + " again: " + IoReason.withFile(e));
+        progress.accept("no start will mount " + directory + " again: " + IoReason.withFile(e));
       }
     }
     local.stopMounts();
@@ -65,6 +72,26 @@ exec "$0" mount --dir "$1" --wait 60s\s""";
       progress.accept(mount.directory() + " is unmounted until the next start");
       protect(mount);
     }
+  }
+
+  /** Those that made the mount, and what a remount has changed since. */
+  private static String arguments(ReadyFile live) throws IOException {
+    String first = live.mountArguments();
+    List<String> asked = List.of(first.split("[ ,']", -1));
+    List<String> now =
+        List.of(
+            lastLine("findmnt", "-nC", "-o", "VFS-OPTIONS", "-M", live.address()).split(",", -1));
+    boolean snapshot = first.split(" ", 2)[0].contains("@");
+    StringBuilder all = new StringBuilder(first);
+    for (List<String> pair : FLAGS) {
+      boolean usual = asked.lastIndexOf(pair.get(0)) >= asked.lastIndexOf(pair.get(1));
+      boolean usualNow =
+          pair.get(0).startsWith("no") ? now.contains(pair.get(0)) : !now.contains(pair.get(1));
+      if (usual != usualNow && now.size() > 1 && !(snapshot && pair.contains("ro"))) {
+        all.append(" -o ").append(pair.get(usualNow ? 0 : 1));
+      }
+    }
+    return all.toString();
   }
 
   private void protect(StoppedMount mount) {
@@ -100,18 +127,18 @@ exec "$0" mount --dir "$1" --wait 60s\s""";
     }
   }
 
-  /** Returns the last line that the command has printed. */
   private static String runMount(StoppedMount mount) throws IOException, UserError {
-    Process command =
-        new ProcessBuilder(
-                "bash",
-                "-c",
-                SCRIPT + mount.arguments(),
-                LocalCluster.launcher().toString(),
-                mount.machine().toString(),
-                mount.directory().toString())
-            .redirectErrorStream(true)
-            .start();
+    return lastLine(
+        "bash",
+        "-c",
+        SCRIPT + mount.arguments(),
+        LocalCluster.launcher().toString(),
+        mount.machine().toString(),
+        mount.directory().toString());
+  }
+
+  private static String lastLine(String... words) throws IOException {
+    Process command = new ProcessBuilder(words).redirectErrorStream(true).start();
     command.getOutputStream().close();
     try (BufferedReader output = command.inputReader(StandardCharsets.UTF_8)) {
       return output.lines().reduce("", (earlier, later) -> later).replaceFirst("^lockstep: ", "");

@@ -75,6 +75,12 @@ class MachineRestartIT {
           .contains("noexec");
       operator.types(mount);
 
+      operator.types("mount -i -o remount,ro,exec,nosuid,nodev lockstep ~/'my files'");
+      operator.types("lockstep cluster stop && lockstep cluster start");
+      assertThat(operator.types("findmnt -no VFS-OPTIONS ~/'my files'").out())
+          .startsWith("ro,nosuid,nodev")
+          .doesNotContain("noexec");
+
       operator.types("lockstep cluster stop && lockstep umount ~/'my files'");
       assertThat(operator.types("lockstep cluster run mounts; stat -c %a ~/'my files'").out())
           .isEqualTo("775\n");

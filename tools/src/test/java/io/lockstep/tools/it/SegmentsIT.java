@@ -18,10 +18,12 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests files with segments of 1 MiB (P26) through two real mounts. */
 @SharedCluster
+@Tag("long")
 class SegmentsIT extends ClusterCase {
   private static final int STEPS = Integer.getInteger("segments.steps", 80);
   private static final long SEED = Long.getLong("chance", 1);

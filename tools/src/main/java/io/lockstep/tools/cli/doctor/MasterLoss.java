@@ -51,8 +51,8 @@ final class MasterLoss {
 
   private static String restore(MasterView last) {
     String data = last.disk().directory().isEmpty() ? "DIR" : Shell.quote(last.disk().directory());
-    return (", give up the metadata changes that only they have, on %s: lockstep cluster stop,"
-            + " then lockstep metadata restore %s --data %s, then lockstep cluster start")
+    return (", give up all snapshots, and the metadata changes that only they have, on %s:"
+            + " lockstep cluster stop, then lockstep metadata restore %s --data %s, then lockstep cluster start")
         .formatted(last.master(), data, data);
   }
 

@@ -87,7 +87,8 @@ public final class Precautions {
       Reply reply =
           connection.ask(
               Request.newBuilder().setListSnapshots(list).build(), ClusterOptions.ASK_NS);
-      if (reply.getListSnapshots().getSnapshotsCount() == 0) {
+      if (reply.getListSnapshots().getSnapshotsList().stream()
+          .allMatch(row -> row.getState().equals("RESTORED"))) {
         bare.add(volume.getName());
       }
     }

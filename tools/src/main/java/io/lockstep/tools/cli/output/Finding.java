@@ -25,7 +25,7 @@ public record Finding(String about, String state, String why, String next) {
                   ? "it was suspended, by Ctrl-Z or kill -STOP"
                   : "it hangs, is very busy, was suspended, or the network between fails";
           case STOPPED -> "it was stopped on request, or never started";
-          case DEAD -> "its process has ended by itself, or was killed";
+          case DEAD -> "its process has ended by itself, was stopped, or was killed";
           case NOT_MOUNTED -> "somebody has unmounted its directory";
           case RUNNING -> throw new IllegalArgumentException(about + " is well");
         };
