@@ -12,6 +12,7 @@ import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.repair.RepairTable;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Reply;
 import java.util.Set;
 
 /** The bugs that lost data or served wrong bytes, and can be put back through a seam. Immutable. */
@@ -52,6 +53,11 @@ enum PastBug {
                 role.equals("mount") && bugs.contains(TRUSTS_ENDED_SESSION)
                     ? renewedToTheEnd(peers)
                     : peers)
+        .withPeers(
+            (role, peers) ->
+                role.equals("storage") && bugs.contains(HEAL_DROPS_DIRTY_MARK)
+                    ? statsWithoutMarks(peers)
+                    : peers)
         .with(healRules(bugs))
         .with(
             new CoherenceRules() {
@@ -81,6 +87,24 @@ enum PastBug {
                       boolean refused =
                           request.hasRenewSession() && Replies.code(reply) == ErrorCode.BUSY;
                       onReply.onReply(refused ? Replies.OK : reply, bytes);
+                    });
+  }
+
+  private static PeerDirectory statsWithoutMarks(PeerDirectory peers) {
+    return address ->
+        (request, payload, timeoutNs, onReply) ->
+            peers
+                .peer(address)
+                .call(
+                    request,
+                    payload,
+                    timeoutNs,
+                    (reply, bytes) -> {
+                      Reply.Builder changed = reply.toBuilder();
+                      if (request.hasStatObject() && reply.hasObjectState()) {
+                        changed.getObjectStateBuilder().clearDirty();
+                      }
+                      onReply.onReply(changed.build(), bytes);
                     });
   }
 

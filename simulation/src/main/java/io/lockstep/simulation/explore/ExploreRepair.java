@@ -2,7 +2,6 @@ package io.lockstep.simulation.explore;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.lockstep.simulation.explore.RepairWorld.Bounds;
-import io.lockstep.simulation.explore.RepairWorld.Fault;
 import io.lockstep.storage.repair.RepairTable;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -53,7 +52,7 @@ final class ExploreRepair implements Callable<Integer> {
       paramLabel = "KIND",
       split = ",",
       description = "of faults: ${COMPLETION-CANDIDATES} (default: all)")
-  private List<Fault> kinds = List.of(Fault.values());
+  private List<RepairFault> kinds = List.of(RepairFault.values());
 
   @Option(names = "--output", paramLabel = "FORMAT", description = "table (default) or json")
   private Output.Format format = Output.Format.table;
@@ -64,8 +63,8 @@ final class ExploreRepair implements Callable<Integer> {
         new Bounds(
             Output.within(spec, "--members", members, 2, 3),
             healing,
-            Output.within(spec, "--changes", changes, 1, RepairWorld.BOUND_MAX),
-            Output.within(spec, "--faults", faults, 0, RepairWorld.BOUND_MAX),
+            Output.within(spec, "--changes", changes, 1, RepairWriter.CHANGES_MAX),
+            Output.within(spec, "--faults", faults, 0, 4),
             kinds);
     RepairWorld first = new RepairWorld(variant.plantedIn(RepairTable.PRODUCTION), bounds);
     return Output.report(

@@ -1,5 +1,6 @@
 package io.lockstep.simulation.explore;
 
+import io.lockstep.core.Limits;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.MarkedRegions;
@@ -15,14 +16,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param order the members by their state, so that worlds are equal if only their ids differ
  */
-record RepairKey(StringBuilder text, long epoch, List<RepairMember> order) {
+record RepairKey(StringBuilder text, long epoch, List<Integer> order) {
   void addMembers(IntPredicate which) {
-    order.forEach(member -> text.append(which.test(member.id) ? 'y' : 'n'));
+    order.forEach(member -> text.append(which.test(member) ? 'y' : 'n'));
   }
 
   void addPending(ObjectMarks marks) {
-    for (RepairMember member : order) {
-      Pending mark = marks.pending().get(member.id);
+    for (int member : order) {
+      Pending mark = marks.pending().get(member);
       text.append(mark == null ? '-' : mark.epoch() == epoch ? 'y' : 'n');
     }
   }
@@ -39,7 +40,7 @@ record RepairKey(StringBuilder text, long epoch, List<RepairMember> order) {
       } else if (part instanceof DirtyMark mark) {
         text.append((char) mark.token().sequence()).append((char) mark.cycle());
       } else if (part instanceof Regions regions) {
-        add(regions.covers(0, 1), regions.covers(RepairMember.BLOCK, RepairMember.BLOCK + 1));
+        add(regions.covers(0, 1), regions.covers(Limits.BLOCK_BYTES, Limits.BLOCK_BYTES + 1));
       } else if (part instanceof ObjectMarks marks) {
         MarkedRegions regions = marks.regions();
         add(marks.newest(), marks.dirty(), marks.copy(), regions.unsettled(), regions.missed());

@@ -25,7 +25,7 @@ final class RepairMaster implements Cloneable {
     CLEARS
   }
 
-  private RepairWorld world;
+  private RepairMember.Surroundings world;
   private Phase phase = Phase.IDLE;
   private Token seal = Token.NONE;
   private int source = -1;
@@ -33,7 +33,7 @@ final class RepairMaster implements Cloneable {
   /** The dirty marks that the members have reported. */
   private List<DirtyMark> dirty = List.of();
 
-  RepairMaster copyFor(RepairWorld next) throws CloneNotSupportedException {
+  RepairMaster copyFor(RepairMember.Surroundings next) throws CloneNotSupportedException {
     RepairMaster copy = (RepairMaster) clone();
     copy.world = next;
     return copy;
@@ -56,9 +56,7 @@ final class RepairMaster implements Cloneable {
   }
 
   boolean canAdvance() {
-    return !isIdle()
-        && world.runs.stream().allMatch(RepairRun::isHeal)
-        && world.writers().stream().noneMatch(member -> member.restarted);
+    return !isIdle() && world.writers().stream().noneMatch(member -> member.restarted);
   }
 
   /** The members that may be first in the configuration, which decides among equal sources. */
@@ -132,7 +130,7 @@ final class RepairMaster implements Cloneable {
     phase = next;
     for (RepairMember member : world.writers()) {
       if (member.mode == mode && member.id != source && !misses(member)) {
-        world.runs.add(new RepairRun(world, member.id, seal, source));
+        world.startCopy(member.id, seal, source);
       }
     }
   }
@@ -158,11 +156,11 @@ final class RepairMaster implements Cloneable {
   }
 
   private void end() {
-    world.writer.onSettled(world.members.get(source).bytes);
+    world.onSettled(world.member(source).bytes);
     for (RepairMember member : world.readers()) {
       if (misses(member)) {
-        member.store(world.rules().onSettledElsewhere(member.marks), true);
-        world.runs.add(new RepairRun(world, member.id, seal, source));
+        member.store(world.repair().rules().onSettledElsewhere(member.marks), true);
+        world.startCopy(member.id, seal, source);
       }
     }
     seal = Token.NONE;

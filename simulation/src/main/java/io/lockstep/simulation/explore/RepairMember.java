@@ -7,8 +7,10 @@ import io.lockstep.storage.heal.TakenRanges;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.marks.WriteContext;
 import io.lockstep.storage.repair.Columns.Cause;
+import io.lockstep.storage.repair.CopyRepair;
 import io.lockstep.storage.repair.CopyState;
 import io.lockstep.storage.repair.RepairNotes;
 import io.lockstep.storage.repair.Verdict;
@@ -16,6 +18,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -36,8 +41,51 @@ final class RepairMember implements Cloneable {
     }
   }
 
+  /** The rest of the model, as a member and those who work on it see it. */
+  interface Surroundings {
+    CopyRepair repair();
+
+    long epoch();
+
+    RepairMember member(int id);
+
+    List<RepairMember> readers();
+
+    List<RepairMember> writers();
+
+    List<Integer> ids(MemberMode mode);
+
+    Set<Integer> behind(int self);
+
+    boolean isWritable();
+
+    boolean mayHave(RepairFault fault);
+
+    /** Whether this fault happens now. */
+    boolean strikes(RepairFault fault);
+
+    void takeOut(RepairMember member);
+
+    void onHealed(RepairMember member, boolean reopens);
+
+    boolean isSettling();
+
+    void settle(Token seal);
+
+    void startCopy(int member, Token seal, int source);
+
+    void onCopyEnded(RepairMember member, Token seal, boolean done);
+
+    void onSettled(String content);
+
+    void checkDispensable(RepairMember member);
+
+    /** Names the present event for a trace. */
+    void tell(Supplier<String> words);
+  }
+
   final int id;
-  RepairWorld world;
+  Surroundings world;
   MemberMode mode = MemberMode.RW;
   ObjectMarks marks;
   RepairNotes notes = RepairNotes.atStart(false);
@@ -67,23 +115,32 @@ final class RepairMember implements Cloneable {
   boolean claimed;
   boolean doubted;
 
-  RepairMember(RepairWorld world, int id, String content) {
+  RepairMember(Surroundings world, int id, String content) {
     this.world = world;
     this.id = id;
     goBackTo(content);
   }
 
-  RepairMember copyFor(RepairWorld next) throws CloneNotSupportedException {
+  RepairMember copyFor(Surroundings next) throws CloneNotSupportedException {
     RepairMember copy = (RepairMember) clone();
     copy.world = next;
     return copy;
+  }
+
+  static Regions region(int from, int to) {
+    return Regions.of((long) from * BLOCK, (long) to * BLOCK);
+  }
+
+  static IntStream blocks(Regions regions, String bytes) {
+    return IntStream.range(0, bytes.length())
+        .filter(block -> regions.covers(region(block, block + 1)));
   }
 
   void goBackTo(String content) {
     disk = content;
     bytes = content;
     marks =
-        admitted(world.rules().onSeal(ObjectMarks.NONE, RepairWorld.token(1), List.of(), 0))
+        admitted(world.repair().rules().onSeal(ObjectMarks.NONE, new Token(1, 1), List.of(), 0))
             .withPresent(true);
     durableMarks = marks;
   }
@@ -136,7 +193,7 @@ final class RepairMember implements Cloneable {
 
   void store(ObjectMarks next, boolean durably) {
     if (!next.equals(marks)) {
-      marks = isReader() && !restarted ? world.rules().onInStep(next) : next;
+      marks = isReader() && !restarted ? world.repair().rules().onInStep(next) : next;
       durableMarks = durably ? marks : durableMarks;
       notes = marks.isSettled() ? notes.withoutResidue() : notes;
     }
@@ -158,18 +215,17 @@ final class RepairMember implements Cloneable {
   }
 
   void rewrite() {
-    RepairWorld.blocks(marks.regions().unsettled(), bytes)
-        .forEach(block -> write(block, bytes.charAt(block)));
+    blocks(marks.regions().unsettled(), bytes).forEach(block -> write(block, bytes.charAt(block)));
     state = CopyState.Bytes.UNSYNCED;
     rewritten = true;
   }
 
   boolean trySync() {
-    if (state == CopyState.Bytes.UNSYNCED && world.strikes(RepairWorld.Fault.sync)) {
+    if (state == CopyState.Bytes.UNSYNCED && world.strikes(RepairFault.sync)) {
       state = CopyState.Bytes.STOPPED;
       rewritten = false;
       doubted = true;
-      store(admitted(world.rules().onSyncFailed(marks)), true);
+      store(admitted(world.repair().rules().onSyncFailed(marks)), true);
     } else if (state == CopyState.Bytes.UNSYNCED) {
       StringBuilder now = new StringBuilder();
       for (int block = 0; block < bytes.length(); block++) {
@@ -184,13 +240,13 @@ final class RepairMember implements Cloneable {
 
   /** Returns false if the file stays stopped. */
   boolean tryReset(Cause cause) {
-    if (world.repair.needsReset(copy())
+    if (world.repair().needsReset(copy())
         && (cause == Cause.REPAIR || isReader() == (cause == Cause.SEAL))) {
       state = CopyState.Bytes.UNSYNCED;
       notes = notes.withOwner(null);
-      if (world.repair.onStopped(cause, /* usable= */ true) != Verdict.RESET) {
+      if (world.repair().onStopped(cause, /* usable= */ true) != Verdict.RESET) {
         world.checkDispensable(this);
-        store(world.rules().onEmptying(marks), true);
+        store(world.repair().rules().onEmptying(marks), true);
         resize(0);
       }
     }
@@ -201,8 +257,8 @@ final class RepairMember implements Cloneable {
   void apply(Change change) {
     int block = change.block();
     WriteContext context =
-        new WriteContext(change.token, change.cycle, 0, world.epoch, world.ids(MemberMode.ERR));
-    if (world.rules().onWrite(marks, context, true, RepairWorld.region(block, block + 1), size())
+        new WriteContext(change.token, change.cycle, 0, world.epoch(), world.ids(MemberMode.ERR));
+    if (world.repair().rules().onWrite(marks, context, true, region(block, block + 1), size())
         instanceof Decision.Admit admit) {
       store(admit.marks(), true);
       if (change.truncates()) {
@@ -237,17 +293,20 @@ final class RepairMember implements Cloneable {
       behind.add(id);
     }
     behind.removeIf(member -> marks.isSettled() || marks.hasPendingFor(member));
-    store(world.rules().onSyncMissed(marks, behind, world.epoch), true);
+    store(world.repair().rules().onSyncMissed(marks, behind, world.epoch()), true);
     return trySync();
   }
 
   /** Returns false if a sync has failed. */
   boolean tryClear(DirtyMark mark, boolean byMount) {
     tryReset(Cause.CHANGE);
-    if (world.rules().onClearDirty(marks, mark.token(), mark.cycle(), world.ids(MemberMode.ERR))
+    if (world
+            .repair()
+            .rules()
+            .onClearDirty(marks, mark.token(), mark.cycle(), world.ids(MemberMode.ERR))
         instanceof Decision.Admit admit) {
       notes = notes.withCleared(mark);
-      if (admit.persist() && world.repair.obeysClear(copy(), true, isReader(), byMount)) {
+      if (admit.persist() && world.repair().obeysClear(copy(), true, isReader(), byMount)) {
         if (!trySync()) {
           return false;
         }
@@ -259,7 +318,7 @@ final class RepairMember implements Cloneable {
 
   void seal(Token token) {
     List<Integer> absent = marks.isMissing() ? List.of() : world.ids(MemberMode.ERR);
-    store(admitted(world.rules().onSeal(marks, token, absent, world.epoch)), true);
+    store(admitted(world.repair().rules().onSeal(marks, token, absent, world.epoch())), true);
   }
 
   long size() {
@@ -280,21 +339,18 @@ final class RepairMember implements Cloneable {
     RepairKey key = new RepairKey(new StringBuilder(64), 0, List.of());
     key.add(mode, state, bytes, restarted, old, unreadable, claimed, doubted, rewritten, disk);
     key.add(dirtyPages, marks, afterPowerCut(), notes.residue(), notes.copiedDirty());
-    key.add(
-        notes.cleared(),
-        notes.owner() != null && !notes.owner().isHeal(),
-        world.writer.hasAnswerOf(id));
+    key.add(notes.cleared(), notes.owner() != null && !notes.owner().isHeal());
     received.forEach(change -> key.add(change.token, change.before, change.after));
     return key.text().toString();
   }
 
   ObjectMarks afterPowerCut() {
-    return world.mayHave(RepairWorld.Fault.power) ? durableMarks : marks;
+    return world.mayHave(RepairFault.power) ? durableMarks : marks;
   }
 
   /** Once a file cannot be read, it stays so. */
   boolean failsRead() {
-    unreadable = unreadable || world.strikes(RepairWorld.Fault.unreadable);
+    unreadable = unreadable || world.strikes(RepairFault.unreadable);
     return unreadable;
   }
 

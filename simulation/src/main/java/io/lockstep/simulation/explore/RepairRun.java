@@ -50,7 +50,7 @@ final class RepairRun implements Cloneable {
 
   final int id;
   private final Repair repair;
-  private RepairWorld world;
+  private RepairMember.Surroundings world;
   private Phase phase;
   private Last last = Last.NONE;
   private boolean reopens;
@@ -69,17 +69,20 @@ final class RepairRun implements Cloneable {
   private Regions scope = Regions.NONE;
 
   /** A heal if there is no seal; it chooses its source later. */
-  RepairRun(RepairWorld world, int id, Token seal, int source) {
+  RepairRun(RepairMember.Surroundings world, int id, Token seal, int source) {
     this.world = world;
     this.id = id;
     this.source = source;
     repair =
         new Repair(
-            seal.equals(Token.NONE) ? Repair.Kind.HEAL : Repair.Kind.SETTLE, 1, world.epoch, seal);
+            seal.equals(Token.NONE) ? Repair.Kind.HEAL : Repair.Kind.SETTLE,
+            1,
+            world.epoch(),
+            seal);
     phase = repair.isHeal() ? Phase.LISTS : Phase.ASKS;
   }
 
-  RepairRun copyFor(RepairWorld next) throws CloneNotSupportedException {
+  RepairRun copyFor(RepairMember.Surroundings next) throws CloneNotSupportedException {
     RepairRun copy = (RepairRun) clone();
     copy.world = next;
     return copy;
@@ -121,7 +124,7 @@ final class RepairRun implements Cloneable {
   }
 
   private RepairMember own() {
-    return world.members.get(id);
+    return world.member(id);
   }
 
   private void list() {
@@ -143,9 +146,9 @@ final class RepairRun implements Cloneable {
   }
 
   private void ask(boolean reads) {
-    RepairMember other = world.members.get(source);
+    RepairMember other = world.member(source);
     own().claimed |= isHeal() && !reads;
-    if (!world.repair.servesAsSource(other.copy(), true, !other.restarted)) {
+    if (!world.repair().servesAsSource(other.copy(), true, !other.restarted)) {
       end(Last.FAILED);
     } else if (other.marks.healing() || (reads && other.failsRead())) {
       boolean allBad =
@@ -163,7 +166,7 @@ final class RepairRun implements Cloneable {
   /** Carries out the verdicts on a step, until it is allowed or refused. */
   private void step(Repair.Step step, Runnable action) {
     Token atSource = step == Repair.Step.BEGIN ? seen.newest() : Token.NONE;
-    Verdict verdict = world.repair.onStep(step, repair, own().copy(), atSource);
+    Verdict verdict = world.repair().onStep(step, repair, own().copy(), atSource);
     if (verdict == Verdict.REWRITE) {
       own().rewrite();
     }
@@ -209,19 +212,19 @@ final class RepairRun implements Cloneable {
     Set<Integer> missedBy = world.behind(id);
     missedBy.retainAll(state.missedBy());
     own.store(
-        world.repair.onBegin(repair, own.copy(), seen.newest(), sourceDirty, missedBy, scope),
+        world.repair().onBegin(repair, own.copy(), seen.newest(), sourceDirty, missedBy, scope),
         true);
     own.claimed = false;
     if (!isHeal() || rules.isSuperseded(taken(), seen.newest())) {
       own.received = List.of();
     }
-    if (taken().missesCutTo(size) && world.repair.onShortSource(repair) != Verdict.YES) {
+    if (taken().missesCutTo(size) && world.repair().onShortSource(repair) != Verdict.YES) {
       end(Last.FAILED);
       return;
     }
     own.notes = own.notes.withOwner(repair).withCopiedDirty(false);
     long target = rules.targetSize(taken(), own.size(), size);
-    if (target < own.size() || world.repair.growsAtOnce(repair, missedNothing())) {
+    if (target < own.size() || world.repair().growsAtOnce(repair, missedNothing())) {
       own.resize((int) (target / RepairMember.BLOCK));
     }
     scope = scope.narrowedTo(Regions.of(0, size));
@@ -234,9 +237,9 @@ final class RepairRun implements Cloneable {
     RepairMember own = own();
     long size = (long) bytes.length() * RepairMember.BLOCK;
     boolean cut = scope.next(size) != null && !taken().gaps(size, Long.MAX_VALUE).isEmpty();
-    own.store(world.repair.onDirtyBytes(repair, own.copy(), seen.dirty()), true);
+    own.store(world.repair().onDirtyBytes(repair, own.copy(), seen.dirty()), true);
     if ((!scope.isEmpty() && own.failsRead())
-        || (cut && world.repair.onShortSource(repair) != Verdict.YES)) {
+        || (cut && world.repair().onShortSource(repair) != Verdict.YES)) {
       end(own.unreadable ? Last.BAD_COPY : Last.FAILED);
       return;
     }
@@ -252,7 +255,7 @@ final class RepairRun implements Cloneable {
   }
 
   private void copyAndSync() {
-    RepairWorld.blocks(scope, bytes).forEach(this::maybeCopy);
+    RepairMember.blocks(scope, bytes).forEach(this::maybeCopy);
     forgetAnswer();
     if (!own().trySync()) {
       end(Last.FAILED);
@@ -263,8 +266,8 @@ final class RepairRun implements Cloneable {
 
   private boolean tryClearPending() {
     for (Map.Entry<Integer, Long> version : versions.entrySet()) {
-      RepairMember other = world.members.get(version.getKey());
-      if (!(world.rules().onClearPending(other.marks, id, version.getValue())
+      RepairMember other = world.member(version.getKey());
+      if (!(world.repair().rules().onClearPending(other.marks, id, version.getValue())
           instanceof Decision.Admit admit)) {
         end(Last.FAILED);
         return false;
@@ -277,8 +280,8 @@ final class RepairRun implements Cloneable {
   }
 
   private void finish() {
-    CopyState next = world.repair.onFinish(repair, own().copy(), listed, sourceDirty != null, id);
-    if (world.repair.mayFinish(next) == Verdict.SYNC && !own().trySync()) {
+    CopyState next = world.repair().onFinish(repair, own().copy(), listed, sourceDirty != null, id);
+    if (world.repair().mayFinish(next) == Verdict.SYNC && !own().trySync()) {
       end(Last.FAILED);
     } else {
       storeWhole(next);
@@ -288,7 +291,7 @@ final class RepairRun implements Cloneable {
 
   /** For the source of a settling. */
   void keep() {
-    step(Repair.Step.KEEP, () -> storeWhole(world.repair.onKeep(own().copy())));
+    step(Repair.Step.KEEP, () -> storeWhole(world.repair().onKeep(own().copy())));
   }
 
   private void storeWhole(CopyState next) {
@@ -315,7 +318,7 @@ final class RepairRun implements Cloneable {
         new CopyRepair.Findings(
             held, missedNothing(), last == Last.BAD_COPY, unsynced, sourceDirty, missedBy);
     CopyRepair.GivenUp givenUp =
-        world.repair.onGiveUp(repair, own().copy(), found, id, world.behind(id));
+        world.repair().onGiveUp(repair, own().copy(), found, id, world.behind(id));
     if (givenUp.reopens() && world.isWritable()) {
       end(Last.FAILED);
       return;
@@ -334,8 +337,10 @@ final class RepairRun implements Cloneable {
     if (!isHeal()) {
       own()
           .store(
-              world.repair.onAbandon(
-                  repair, own().copy(), world.epoch == repair.epoch() || own().isReader()),
+              world
+                  .repair()
+                  .onAbandon(
+                      repair, own().copy(), world.epoch() == repair.epoch() || own().isReader()),
               true);
     }
   }
@@ -351,8 +356,7 @@ final class RepairRun implements Cloneable {
       own().claimed = false;
     } else {
       abandon();
-      world.runs.remove(this);
-      world.master.onCopyEnded(own(), repair.seal(), outcome == Last.DONE);
+      world.onCopyEnded(own(), repair.seal(), outcome == Last.DONE);
     }
   }
 
@@ -374,7 +378,7 @@ final class RepairRun implements Cloneable {
     key.addMembers(other -> hasSource && other == source);
     key.addMembers(versions::containsKey);
     key.addMembers(
-        other -> versions.getOrDefault(other, -1L) == world.members.get(other).pendingFor(id));
+        other -> versions.getOrDefault(other, -1L) == world.member(other).pendingFor(id));
     key.add(repair.equals(own().notes.owner()));
   }
 }

@@ -27,24 +27,12 @@ import org.jspecify.annotations.Nullable;
  * decisions about a copy are those of production. It leaves out checksums, deletions, and the
  * repair that resumes. All members adopt an epoch at once. Immutable once it was made.
  */
-final class RepairWorld implements World<RepairWorld>, Cloneable {
-  static final int MIN_REPLICAS = 2;
-  static final int BOUND_MAX = 4;
-
-  /** What may go wrong. */
-  enum Fault {
-    absence,
-    power,
-    sync,
-    mount,
-    unreadable,
-    old
-  }
+final class RepairWorld implements World<RepairWorld>, RepairMember.Surroundings, Cloneable {
 
   /**
    * The bounds of one search. With {@code healing}, it begins with a member that has just returned.
    */
-  record Bounds(int members, boolean healing, int changes, int faults, List<Fault> kinds) {}
+  record Bounds(int members, boolean healing, int changes, int faults, List<RepairFault> kinds) {}
 
   private static final MarkRules BY_BLOCK =
       new MarkRules() {
@@ -54,13 +42,13 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
         }
       };
 
-  final CopyRepair repair;
+  private final CopyRepair repair;
   private final Bounds bounds;
-  List<RepairMember> members = List.of();
-  List<RepairRun> runs = List.of();
-  RepairWriter writer = new RepairWriter();
-  RepairMaster master = new RepairMaster();
-  long epoch;
+  private List<RepairMember> members = List.of();
+  private List<RepairRun> runs = List.of();
+  private RepairWriter writer = new RepairWriter();
+  private RepairMaster master = new RepairMaster();
+  private long epoch;
   private String firstContent = "";
   private int faultsLeft;
 
@@ -68,7 +56,7 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
   private boolean swept;
 
   /** What the next use of a disk meets in this step. */
-  private @Nullable Fault armed;
+  private @Nullable RepairFault armed;
 
   private Supplier<String> event = () -> "";
   private String effects = "";
@@ -81,28 +69,54 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
     this.faultsLeft = bounds.faults;
   }
 
-  static Token token(int counter) {
-    return new Token(1, counter);
+  @Override
+  public CopyRepair repair() {
+    return repair;
   }
 
-  static Regions region(int from, int to) {
-    return Regions.of((long) from * RepairMember.BLOCK, (long) to * RepairMember.BLOCK);
+  @Override
+  public long epoch() {
+    return epoch;
   }
 
-  static IntStream blocks(Regions regions, String bytes) {
-    return IntStream.range(0, bytes.length())
-        .filter(block -> regions.covers(region(block, block + 1)));
+  @Override
+  public RepairMember member(int id) {
+    return members.get(id);
   }
 
-  MarkRules rules() {
-    return repair.rules();
+  @Override
+  public boolean isSettling() {
+    return !master.isIdle();
   }
 
-  List<RepairMember> readers() {
+  @Override
+  public void settle(Token seal) {
+    master.begin(seal);
+  }
+
+  @Override
+  public void onSettled(String content) {
+    writer.onSettled(content);
+  }
+
+  @Override
+  public void startCopy(int member, Token seal, int source) {
+    runs.add(new RepairRun(this, member, seal, source));
+  }
+
+  @Override
+  public void onCopyEnded(RepairMember member, Token seal, boolean done) {
+    runs.removeIf(run -> run.id == member.id && !run.isHeal());
+    master.onCopyEnded(member, seal, done);
+  }
+
+  @Override
+  public List<RepairMember> readers() {
     return where(RepairMember::isReader);
   }
 
-  List<RepairMember> writers() {
+  @Override
+  public List<RepairMember> writers() {
     return where(each -> each.mode != MemberMode.ERR);
   }
 
@@ -112,22 +126,26 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
     return found;
   }
 
-  List<Integer> ids(MemberMode mode) {
+  @Override
+  public List<Integer> ids(MemberMode mode) {
     return members.stream().filter(each -> each.mode == mode).map(each -> each.id).toList();
   }
 
-  Set<Integer> behind(int self) {
+  @Override
+  public Set<Integer> behind(int self) {
     return members.stream()
         .filter(each -> !each.isReader() && each.id != self)
         .map(each -> each.id)
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  boolean isWritable() {
-    return readers().size() >= MIN_REPLICAS;
+  @Override
+  public boolean isWritable() {
+    return readers().size() >= RepairWriter.MIN_REPLICAS;
   }
 
-  boolean mayHave(Fault fault) {
+  @Override
+  public boolean mayHave(RepairFault fault) {
     return faultsLeft > 0 && bounds.kinds.contains(fault);
   }
 
@@ -143,13 +161,13 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
       moves = new ArrayList<>();
       addWork();
       List<Consumer<RepairWorld>> work = List.copyOf(moves);
-      if (mayHave(Fault.sync)
+      if (mayHave(RepairFault.sync)
           && !where(each -> each.copy().bytes() != CopyState.Bytes.SYNCED || !runs.isEmpty())
               .isEmpty()) {
-        work.forEach(move -> moves.add(next -> move.accept(next.arm(Fault.sync))));
+        work.forEach(move -> moves.add(next -> move.accept(next.arm(RepairFault.sync))));
       }
-      if (mayHave(Fault.unreadable) && runs.stream().anyMatch(RepairRun::reads)) {
-        work.forEach(move -> moves.add(next -> move.accept(next.arm(Fault.unreadable))));
+      if (mayHave(RepairFault.unreadable) && runs.stream().anyMatch(RepairRun::reads)) {
+        work.forEach(move -> moves.add(next -> move.accept(next.arm(RepairFault.unreadable))));
       }
       members.forEach(this::addFaults);
     }
@@ -174,7 +192,7 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
       int index = runs.indexOf(run);
       run.sources().forEach(source -> moves.add(next -> next.runs.get(index).advance(source)));
     }
-    if (master.canAdvance()) {
+    if (master.canAdvance() && runs.stream().allMatch(RepairRun::isHeal)) {
       master.firsts().forEach(first -> moves.add(next -> next.master.advance(first)));
     }
     if (!swept
@@ -183,7 +201,7 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
             .anyMatch(each -> each.lacks() || (writer.isIdle() && !each.marks.isSettled()))) {
       moves.add(RepairWorld::sweep);
     }
-    if (!writer.isIdle() && mayHave(Fault.mount)) {
+    if (!writer.isIdle() && mayHave(RepairFault.mount)) {
       moves.add(RepairWorld::killMount);
     }
   }
@@ -205,14 +223,14 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
       add(member, "returns", 0, (next, it) -> next.become(it, MemberMode.WO));
     } else if (member.restarted) {
       add(member, "registers", 0, RepairWorld::onRegistered);
-    } else if (mayHave(Fault.absence) && canDoWithout(member)) {
+    } else if (mayHave(RepairFault.absence) && canDoWithout(member)) {
       add(member, "falls silent", 1, RepairWorld::takeOut);
     }
-    if (mayHave(Fault.power) && !member.restarted) {
+    if (mayHave(RepairFault.power) && !member.restarted) {
       add(member, "loses power", 1, RepairWorld::cutPower);
     }
 
-    if (mayHave(Fault.old)
+    if (mayHave(RepairFault.old)
         && readers().stream().anyMatch(each -> each != member && each.serves())) {
       add(member, "gets an old directory", 1, RepairWorld::rollBack);
     }
@@ -256,13 +274,15 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
   }
 
   /** The last member in step stays (P3). */
-  void takeOut(RepairMember member) {
+  @Override
+  public void takeOut(RepairMember member) {
     if (canDoWithout(member)) {
       become(member, MemberMode.ERR);
     }
   }
 
-  void onHealed(RepairMember member, boolean reopens) {
+  @Override
+  public void onHealed(RepairMember member, boolean reopens) {
     member.old = false;
     become(member, MemberMode.RW);
     if (reopens) {
@@ -290,22 +310,24 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
     master.retry();
   }
 
-  private RepairWorld arm(Fault fault) {
+  private RepairWorld arm(RepairFault fault) {
     armed = fault;
     return this;
   }
 
-  boolean strikes(Fault fault) {
+  @Override
+  public boolean strikes(RepairFault fault) {
     if (armed != fault || faultsLeft == 0) {
       return false;
     }
     armed = null;
     faultsLeft--;
-    effects = fault == Fault.sync ? "the sync fails" : "the file cannot be read";
+    effects = fault == RepairFault.sync ? "the sync fails" : "the file cannot be read";
     return true;
   }
 
-  void tell(Supplier<String> words) {
+  @Override
+  public void tell(Supplier<String> words) {
     event = words;
   }
 
@@ -353,7 +375,7 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
         Regions marked =
             member.marks.regions().unsettled().union(other.marks.regions().unsettled());
         if ((member.marks.isSettled() && other.marks.isSettled())
-            || !marked.covers(region(block, block + 1))) {
+            || !marked.covers(RepairMember.region(block, block + 1))) {
           violate(
               "unmarked difference",
               member,
@@ -364,7 +386,8 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
   }
 
   /** Before a copy becomes missing. A pending mark about it is reason enough to distrust it. */
-  void checkDispensable(RepairMember member) {
+  @Override
+  public void checkDispensable(RepairMember member) {
     List<RepairMember> good =
         where(
             each ->
@@ -392,11 +415,15 @@ final class RepairWorld implements World<RepairWorld>, Cloneable {
 
   @Override
   public String key() {
-    String[] states = members.stream().map(RepairMember::describe).toArray(String[]::new);
+    String[] states =
+        members.stream()
+            .map(each -> each.describe() + writer.hasAnswerOf(each.id))
+            .toArray(String[]::new);
     List<RepairMember> order = new ArrayList<>(members);
     order.sort(Comparator.comparing(member -> states[member.id]));
-    RepairKey key = new RepairKey(new StringBuilder(256), epoch, order);
-    key.add(mayHave(Fault.old) ? firstContent : "", faultsLeft, swept);
+    RepairKey key =
+        new RepairKey(new StringBuilder(256), epoch, order.stream().map(each -> each.id).toList());
+    key.add(mayHave(RepairFault.old) ? firstContent : "", faultsLeft, swept);
     for (RepairMember member : order) {
       key.add(states[member.id]);
       key.addPending(member.marks);

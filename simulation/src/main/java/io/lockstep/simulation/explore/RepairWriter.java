@@ -1,5 +1,6 @@
 package io.lockstep.simulation.explore;
 
+import io.lockstep.core.Token;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.repair.Columns.Cause;
 import java.util.List;
@@ -13,6 +14,9 @@ import org.jspecify.annotations.Nullable;
  * its world.
  */
 final class RepairWriter implements Cloneable {
+  static final int MIN_REPLICAS = 2;
+  static final int CHANGES_MAX = 4;
+
   private enum Phase {
     IDLE,
     CHANGES,
@@ -20,7 +24,7 @@ final class RepairWriter implements Cloneable {
     CLEARS
   }
 
-  private RepairWorld world;
+  private RepairMember.Surroundings world;
   private Phase phase = Phase.IDLE;
   private RepairMember.@Nullable Change change;
   private int changesLeft;
@@ -40,7 +44,7 @@ final class RepairWriter implements Cloneable {
     changesLeft = changes;
   }
 
-  RepairWriter copyFor(RepairWorld next) throws CloneNotSupportedException {
+  RepairWriter copyFor(RepairMember.Surroundings next) throws CloneNotSupportedException {
     RepairWriter copy = (RepairWriter) clone();
     copy.world = next;
     return copy;
@@ -59,20 +63,19 @@ final class RepairWriter implements Cloneable {
     String now = content();
     char letter = (char) ('z' - changesLeft);
     boolean ready = isIdle() || (phase != Phase.CHANGES && answered == 0);
-    return changesLeft > 0 && ready && world.master.isIdle() && mayWork()
+    return changesLeft > 0 && ready && !world.isSettling() && mayWork()
         ? List.of(letter + now.substring(1), now.length() == 1 ? now + letter : now.substring(0, 1))
         : List.of();
   }
 
   private boolean mayWork() {
-    return world.readers().stream().filter(each -> !each.lacks()).count()
-        >= RepairWorld.MIN_REPLICAS;
+    return world.readers().stream().filter(each -> !each.lacks()).count() >= MIN_REPLICAS;
   }
 
   void begin(String next) {
     world.tell(() -> "the mount begins to make it '" + next + "'");
-    long cycle = phase == Phase.SYNCS ? change.cycle() : RepairWorld.BOUND_MAX + 1L - changesLeft;
-    change = new RepairMember.Change(RepairWorld.token(tokens), cycle, content(), next);
+    long cycle = phase == Phase.SYNCS ? change.cycle() : CHANGES_MAX + 1L - changesLeft;
+    change = new RepairMember.Change(new Token(1, tokens), cycle, content(), next);
     changesLeft--;
     add(next);
     become(Phase.CHANGES);
@@ -142,8 +145,8 @@ final class RepairWriter implements Cloneable {
   void end(boolean reopened) {
     become(Phase.IDLE);
     confirmed = reopened ? 0 : confirmed;
-    tokens += world.master.isIdle() ? 2 : 0;
-    world.master.begin(RepairWorld.token(tokens - 1));
+    tokens += world.isSettling() ? 0 : 2;
+    world.settle(new Token(1, tokens - 1));
   }
 
   void onSettled(String content) {
