@@ -91,7 +91,7 @@ record SizeMember(
   }
 
   SizeMember clearedByMount(DirtyMark mark) {
-    return residue && !MARKS.letsMountClearResidue() ? this : cleared(mark);
+    return residue ? this : cleared(mark);
   }
 
   SizeMember clearedByMaster() {
