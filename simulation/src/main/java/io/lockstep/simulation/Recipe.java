@@ -77,7 +77,7 @@ record Recipe(
   private static final int OUTAGE_ROUNDS = 3;
 
   /** From this seed on, the leader records events, as a real one does. */
-  private static final long FIRST_HISTORY = 23_000_000;
+  private static final long FIRST_HISTORY = 1_798_800_000_000L;
 
   /** What the applications do. */
   enum Work {

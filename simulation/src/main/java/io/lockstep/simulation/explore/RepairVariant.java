@@ -42,7 +42,10 @@ public enum RepairVariant {
     for (String row : rows.lines().toList()) {
       changed = changed.with(question, row);
     }
-    return changed;
+    // Otherwise the end of the repair would refuse the stale pages, too.
+    return this == TRUSTS_STALE_PAGES
+        ? changed.with(Question.MAY_FINISH, "no no stale,stopped YES")
+        : changed;
   }
 
   /** For a simulated cluster. */

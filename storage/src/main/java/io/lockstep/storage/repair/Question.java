@@ -126,10 +126,11 @@ public enum Question {
   MAY_FINISH(
       """
       dirty  busy  bytes
-      yes    *     *        YES
-      no     yes   *        WAIT
-      no     no    !synced  SYNC
-      no     no    synced   YES
+      yes    *     *              YES
+      no     yes   *              WAIT
+      no     no    synced         YES
+      no     no    unsynced       SYNC
+      no     no    stale,stopped  STOPPED
       """),
 
   /**
