@@ -5,6 +5,9 @@ package io.lockstep.core;
  * Immutable.
  */
 public final class Limits {
+  /** How much of an object a member copies to another object in one request. */
+  public static final long COPY_RANGE_BYTES = 64L << 20;
+
   private Limits() {}
 
   /** Bytes of one name in a directory, as on Linux. */

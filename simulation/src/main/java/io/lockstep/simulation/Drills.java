@@ -23,7 +23,9 @@ import io.lockstep.wire.message.RevertSnapshot;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -52,6 +54,8 @@ final class Drills {
     OLD_LOGS,
     /** The master goes back to a backup, and each file keeps its newest bytes. */
     RESTORE,
+    /** The same with any later backup. Its snapshots give their own bytes or an error (P34). */
+    SNAPSHOT_RESTORE,
     /** As an exception, programs go on: see {@link BusyRestores}. */
     BUSY_RESTORES,
     /** All disks of a set but one may damage files. Then replicas go, and no byte with them. */
@@ -85,7 +89,8 @@ final class Drills {
       case REVERT -> revert();
       case REDUCE -> reduce();
       case OLD_LOGS -> new OldLogDrill(cluster, random).run(stage);
-      case RESTORE -> restore();
+      case RESTORE -> restore(operator.backup());
+      case SNAPSHOT_RESTORE -> restoreSnapshots();
       case BUSY_RESTORES -> restoreUnderLoad();
     }
   }
@@ -236,13 +241,33 @@ final class Drills {
                     .setRequestId(operator.nextRequestId())));
   }
 
-  private void restore() {
+  private void restoreSnapshots() {
+    Map<Long, TreeImage> images = new HashMap<>();
+    readableSnapshots()
+        .forEach(each -> images.put(each.getSnapshot(), readSnapshot(each.getName())));
+    restore(random.nextLong(operator.backup(), masters.appliedIndex() + 1));
+    for (SnapshotRecord each : readableSnapshots()) {
+      if (images.containsKey(each.getSnapshot())) {
+        images.get(each.getSnapshot()).requireRestOf(cluster, each.getName());
+      }
+    }
+  }
+
+  /** A schedule may delete its snapshots at any time. */
+  private List<SnapshotRecord> readableSnapshots() {
+    return snapshots().getSnapshotsList().stream()
+        .filter(each -> each.getState() == SnapshotRecord.State.READY && !each.getRestored())
+        .filter(each -> each.getEverySeconds() == 0)
+        .toList();
+  }
+
+  private void restore(long backup) {
     TreeImage before = TreeImage.readCompleted(cluster);
     List<Long> sets = masters.volume().getSetsList();
     int replicas = masters.volume().getReplicas();
     Optional<StorageNode> damaged =
         replicas > 1 && random.nextBoolean() ? Optional.of(damageDisk()) : Optional.empty();
-    masters.restore(operator.backup(), new Restoring(0, cluster.time().nowNs()));
+    masters.restore(backup, new Restoring(0, cluster.time().nowNs()));
     cluster.await("the restored master", END_SECONDS, masters::isLeading);
     stage.shake();
     cluster.await(

@@ -79,6 +79,9 @@ record Recipe(
   /** From this seed on, the leader records events, as a real one does. */
   private static final long FIRST_HISTORY = 1_798_800_000_000L;
 
+  /** From this seed on, snapshots are checked after a restore. */
+  private static final long FIRST_SNAPSHOT_RESTORE = 1_798_810_000_000L;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -160,7 +163,7 @@ record Recipe(
         operations,
         features,
         faults,
-        agenda(random, features, faults));
+        agenda(seed, random, features, faults));
   }
 
   /** The drill brings its own work and faults, so little comes before it. */
@@ -367,7 +370,7 @@ record Recipe(
   }
 
   private static Simulation.Agenda agenda(
-      SplittableRandom random, Set<Feature> features, Set<Fault> faults) {
+      long seed, SplittableRandom random, Set<Feature> features, Set<Fault> faults) {
     Set<Chore> chores = EnumSet.noneOf(Chore.class);
     Set<Drill> drills = EnumSet.noneOf(Drill.class);
     for (Feature feature : features) {
@@ -386,7 +389,7 @@ record Recipe(
         }
         case RESTORE -> {
           chores.add(Chore.BACKUP);
-          drills.add(Drill.RESTORE);
+          drills.add(seed < FIRST_SNAPSHOT_RESTORE ? Drill.RESTORE : Drill.SNAPSHOT_RESTORE);
         }
         case QUOTAS -> chores.add(Chore.QUOTA);
         case SEGMENTS -> chores.add(Chore.SEGMENT_SIZE);

@@ -26,12 +26,19 @@ import java.util.zip.CRC32C;
  * @param byInode the bytes of each regular file that has some
  */
 record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
+  private static final String LOST = "lost";
+
+  private enum Way {
+    PLAIN,
+    COMPLETING,
+    ACCEPTING_LOSS
+  }
 
   /**
    * Mounts the volume, reads the directory with this path, and unmounts. No mount may be running.
    */
   static TreeImage read(Cluster cluster, String volume, String... path) {
-    return read(cluster, volume, false, path);
+    return read(cluster, volume, Way.PLAIN, path);
   }
 
   /**
@@ -39,10 +46,20 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
    * the call that a fault has broken off.
    */
   static TreeImage readCompleted(Cluster cluster) {
-    return read(cluster, Cluster.VOLUME, true);
+    return read(cluster, Cluster.VOLUME, Way.COMPLETING);
   }
 
-  private static TreeImage read(Cluster cluster, String volume, boolean completes, String... path) {
+  /**
+   * Requires the snapshot to equal this image, but for files that say that a restore has lost them.
+   */
+  void requireRestOf(Cluster cluster, String snapshot) {
+    TreeImage rest = read(cluster, Cluster.VOLUME, Way.ACCEPTING_LOSS, ".snapshots", snapshot);
+    rest.byPath.replaceAll(
+        (path, entry) -> entry.endsWith(LOST) ? byPath.getOrDefault(path, entry) : entry);
+    rest.requireSameAs(this, "P34 snapshot " + snapshot + " after a restore");
+  }
+
+  private static TreeImage read(Cluster cluster, String volume, Way way, String... path) {
     // Killed mounts hold a call up for a grace period, which may be longer than its deadline.
     cluster.await(
         "the sessions of killed mounts to end",
@@ -58,20 +75,20 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
             mount.host(),
             "image",
             () -> {
-              image.addTree(mount.vfs(), path, completes);
+              image.addTree(mount.vfs(), path, way);
               mount.unmount();
             });
     cluster.await(volume + " to be read", 120, () -> !mount.host().isUp());
     return image;
   }
 
-  private void addTree(Vfs vfs, String[] path, boolean completes) {
+  private void addTree(Vfs vfs, String[] path, Way way) {
     try {
       long top = vfs.options().root();
       for (String name : path) {
         top = vfs.lookup(top, Application.bytes(name)).getInode();
       }
-      addDirectory(vfs, top, "", completes);
+      addDirectory(vfs, top, "", way);
     } catch (Outcome e) {
       throw new AssertionError(
           "/" + String.join("/", path) + " cannot be read, though nothing is wrong any more: " + e,
@@ -79,18 +96,17 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
     }
   }
 
-  private void addDirectory(Vfs vfs, long directory, String prefix, boolean completes)
-      throws Outcome {
+  private void addDirectory(Vfs vfs, long directory, String prefix, Way way) throws Outcome {
     for (String name : names(vfs, directory)) {
       Attributes entry = vfs.lookup(directory, Application.bytes(name));
       String bytes = "";
       if (entry.getType() == FileType.DIRECTORY) {
-        addDirectory(vfs, entry.getInode(), prefix + name + "/", completes);
+        addDirectory(vfs, entry.getInode(), prefix + name + "/", way);
       } else if (entry.getType() == FileType.REGULAR && entry.getSize() > 0) {
-        bytes = digest(vfs, entry);
+        bytes = digest(vfs, entry, way);
         byInode.put(entry.getInode(), bytes);
       }
-      if (completes && entry.hasLayout() && !entry.getLayout().hasTail()) {
+      if (way == Way.COMPLETING && entry.hasLayout() && !entry.getLayout().hasTail()) {
         vfs.setAttributes(
             Application.CALLER, entry.getInode(), new AttributeChange().size(entry.getSize()));
       }
@@ -114,15 +130,23 @@ record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
     return names;
   }
 
-  private static String digest(Vfs vfs, Attributes file) throws Outcome {
+  private static String digest(Vfs vfs, Attributes file, Way way) throws Outcome {
     long handle = vfs.files().open(Application.CALLER, file.getInode(), OpenMode.READ);
     ByteBuffer bytes =
         ByteBuffer.allocate((int) Math.min(file.getSize(), Limits.PAYLOAD_BYTES_MAX));
     CRC32C crc = new CRC32C();
-    for (long offset = 0; offset < file.getSize(); offset += bytes.capacity()) {
-      crc.update(bytes.array(), 0, vfs.files().read(handle, offset, bytes.clear()));
+    try {
+      for (long offset = 0; offset < file.getSize(); offset += bytes.capacity()) {
+        crc.update(bytes.array(), 0, vfs.files().read(handle, offset, bytes.clear()));
+      }
+    } catch (Outcome e) {
+      if (way == Way.ACCEPTING_LOSS && e.getMessage().contains("metadata restore")) {
+        return LOST;
+      }
+      throw e;
+    } finally {
+      vfs.files().release(handle);
     }
-    vfs.files().release(handle);
     return file.getSize() + " bytes with CRC " + Long.toHexString(crc.getValue());
   }
 

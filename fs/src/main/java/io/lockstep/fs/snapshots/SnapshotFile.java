@@ -115,6 +115,10 @@ final class SnapshotFile implements FileContent {
   private long ask(Question question) throws Outcome {
     while (true) {
       long asked = object;
+      if (asked == 0) {
+        throw new Outcome(
+            ErrorCode.IO_ERROR, "the snapshot has lost this file in a metadata restore");
+      }
       long answer;
       try {
         answer = question.ask(new FileId(asked, set));

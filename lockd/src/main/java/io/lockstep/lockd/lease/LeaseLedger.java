@@ -70,6 +70,10 @@ final class LeaseLedger {
     return new Token(term, sequence);
   }
 
+  Token newestToken() {
+    return new Token(term, sequence);
+  }
+
   long nextQuery() {
     lastQuery++;
     return lastQuery;

@@ -626,6 +626,11 @@ public final class LeaseTable {
     book.emit(new LeaseEffect.AskSettleOrphans(covered, sweepSeal));
   }
 
+  /** No token so far is newer than this one, and all later ones are. */
+  public Token newestToken() {
+    return book.newestToken();
+  }
+
   private List<LeaseEffect.Covered> covered() {
     List<LeaseEffect.Covered> covered = new ArrayList<>();
     for (InodeLeases leases : inodes.values()) {

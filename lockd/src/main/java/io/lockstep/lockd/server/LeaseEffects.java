@@ -64,6 +64,8 @@ final class LeaseEffects {
   private final Map<Long, Long> volumes = new HashMap<>();
   private Consumer<Reply> reclaim;
 
+  private volatile Token newestToken = Token.NONE;
+
   private boolean warned;
   private long warnedNs;
 
@@ -149,7 +151,13 @@ final class LeaseEffects {
     return master.reopenedEpochOf(set);
   }
 
+  /** Any thread may ask. */
+  Token newestToken() {
+    return newestToken;
+  }
+
   void run(List<LeaseEffect> effects) {
+    newestToken = table.newestToken();
     for (LeaseEffect effect : effects) {
       carryOut(effect);
     }

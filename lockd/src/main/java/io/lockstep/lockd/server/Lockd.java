@@ -157,6 +157,11 @@ public interface Lockd {
 
   // ---- snapshots
 
+  /** All tokens that lockd gives out from now on are newer than this one (P34). */
+  default Token newestToken() {
+    return Token.NONE;
+  }
+
   /**
    * How a freeze ended.
    *

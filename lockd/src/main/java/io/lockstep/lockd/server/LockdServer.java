@@ -259,6 +259,11 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
   }
 
   @Override
+  public Token newestToken() {
+    return outbox.newestToken();
+  }
+
+  @Override
   public void freeze(Collection<Long> sets, long timeoutNs, Consumer<Frozen> then) {
     long deadlineNs = nowNs() + timeoutNs;
     inTerm(

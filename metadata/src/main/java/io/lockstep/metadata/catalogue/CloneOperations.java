@@ -120,7 +120,7 @@ final class CloneOperations {
 
   private static @Nullable Reply refusal(
       Catalogue catalogue, VolumeSnapshotsRecord all, VolumeRecord origin, CloneSnapshot request) {
-    Reply unreadable = SnapshotOperations.unreadable(all, request.getName());
+    Reply unreadable = SnapshotOperations.unreadable(catalogue, origin, request.getName());
     if (unreadable != null) {
       return unreadable;
     }

@@ -73,7 +73,7 @@ public final class Fallbacks {
     SetRecord next =
         order.getExpectedEpoch() == 0 ? set : narrowed(set, Convert.uuid(order.getDaemon()), nowNs);
     Catalogue.put(state, next.toBuilder().setFallbackEpoch(next.getConfig().getEpoch()).build());
-    Restoring.markSnapshots(state, catalogue, set.getVolume());
+    SnapshotSurvival.giveUp(state, set.getVolume(), snapshot -> true);
     return Reply.newBuilder()
         .setSetConfigs(SetConfigsReply.newBuilder().addSets(next.getConfig()))
         .build();

@@ -82,6 +82,9 @@ public final class MasterState {
           operation.getSession() == 0
               ? execute(state, operation, 0, index)
               : once(state, operation, index));
+      if (operation.hasGivenToken()) {
+        SnapshotSurvival.note(state, operation.getGivenToken());
+      }
       if (Lineage.isStart(operation) || operation.hasNoteStamps()) {
         InodeOrigins.note(state, namespace.nextInode(state), index - 1);
       }
@@ -247,6 +250,7 @@ public final class MasterState {
       }
       if (change.hasFoundHistory()) {
         now = now.toBuilder().setFoundHistory(change.getFoundHistory()).build();
+        SnapshotSurvival.onTakenOver(state, now);
       }
       now = counts.onChanged(state, former, PlacementOperations.changed(former, now));
       Catalogue.put(state, now);
@@ -369,6 +373,11 @@ public final class MasterState {
     if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
       return Replies.failure(ErrorCode.NOT_FOUND, "there is no replica set " + found.getSet());
     }
+    namespace.doubtObjects(
+        state,
+        catalogue.snapshots(volume.getVolume()).getSnapshotsList(),
+        found.getDoubtedList(),
+        nowNs);
     AdoptObjects.Builder living = found.toBuilder().clearItems();
     for (AdoptObjects.Item item : found.getItemsList()) {
       if (catalogue.isDead(found.getSet(), item.getInode())) {

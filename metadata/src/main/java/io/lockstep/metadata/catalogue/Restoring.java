@@ -108,7 +108,6 @@ public final class Restoring {
       // The clone may have been completed and written since, so only an operator may delete it.
       CloneRecords.maybeFail(
           state, volume, "the master was restored from a backup, so delete the new volume");
-      markSnapshots(state, catalogue, volume.getVolume());
       // These may have been published and written since. They are adopted, and must not be deleted.
       // Sets that were given up may have returned.
       Catalogue.put(
@@ -122,7 +121,7 @@ public final class Restoring {
     for (SetRecord set : catalogue.sets()) {
       VolumeRecord volume = catalogue.volume(set.getVolume());
       if (volume != null && volume.getState() == VolumeRecord.State.LIVE) {
-        Catalogue.put(state, close(set));
+        Catalogue.put(state, close(SnapshotSurvival.onRestore(state, set)));
       }
     }
   }
@@ -155,14 +154,6 @@ public final class Restoring {
             file,
             nowNs);
       }
-    }
-  }
-
-  static void markSnapshots(KvTransaction state, Catalogue catalogue, long volume) {
-    VolumeSnapshotsRecord.Builder all = catalogue.snapshots(volume).toBuilder();
-    all.getSnapshotsBuilderList().forEach(snapshot -> snapshot.setRestored(true));
-    if (all.getSnapshotsCount() > 0) {
-      Catalogue.put(state, volume, all.build());
     }
   }
 

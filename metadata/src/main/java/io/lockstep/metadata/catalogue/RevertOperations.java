@@ -79,7 +79,7 @@ final class RevertOperations {
   }
 
   private static @Nullable Reply refusal(Catalogue catalogue, VolumeRecord volume, String name) {
-    Reply unreadable = SnapshotOperations.unreadable(catalogue.snapshots(volume.getVolume()), name);
+    Reply unreadable = SnapshotOperations.unreadable(catalogue, volume, name);
     if (unreadable != null) {
       return unreadable;
     }

@@ -113,8 +113,8 @@ public final class SnapshotOperations {
   }
 
   /** The reason why no snapshot of this name can be read, or null if one can. */
-  static @Nullable Reply unreadable(VolumeSnapshotsRecord all, String name) {
-    SnapshotRecord snapshot = named(all, name);
+  static @Nullable Reply unreadable(Catalogue catalogue, VolumeRecord volume, String name) {
+    SnapshotRecord snapshot = named(catalogue.snapshots(volume.getVolume()), name);
     if (snapshot == null || snapshot.getState() != State.READY) {
       return Replies.failure(ErrorCode.NOT_FOUND, "there is no snapshot named '" + name + "'");
     }
@@ -123,7 +123,7 @@ public final class SnapshotOperations {
           ErrorCode.INVALID_ARGUMENT,
           "snapshot '" + name + "' comes from a backup, and can only be deleted");
     }
-    return null;
+    return SnapshotSurvival.refusal(catalogue, volume);
   }
 
   /** Whether the bytes of a file must be kept before somebody may write it. */
@@ -237,7 +237,9 @@ public final class SnapshotOperations {
       return Replies.failure(
           ErrorCode.CONFLICT, "all replicas lost power before the snapshot was durable");
     }
-    return put(state, ready.getVolume(), all, index, State.READY);
+    VolumeSnapshotsRecord noted =
+        all.toBuilder().setSnapshots(index, SnapshotSurvival.onReady(state, snapshot)).build();
+    return put(state, ready.getVolume(), noted, index, State.READY);
   }
 
   Reply retire(KvTransaction state, RetireSnapshot retire) {

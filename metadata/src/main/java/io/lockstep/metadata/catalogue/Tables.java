@@ -40,6 +40,7 @@ final class Tables {
   static final byte INODE_ORIGINS = (byte) 0xc3; // -> InodeOriginsRecord
 
   static final byte STAMP_TIME = (byte) 0xc4; // -> u64, of the newest stamp, in ms since 1970
+  static final byte GIVEN_TOKEN = (byte) 0xca; // -> TokenMessage, the newest in the log
   static final byte LEVEL = StoredLevel.TABLE; // -> u64, the feature level; absent = 1
 
   private Tables() {}

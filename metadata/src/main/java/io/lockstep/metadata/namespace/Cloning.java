@@ -87,6 +87,7 @@ public final class Cloning {
         // It has ended, and this step is late.
       }
     }
+    KeptObjects.lossAmong(copies, view).ifPresent(this::fail);
     return CloneReply.newBuilder().setClone(clone).addAllCopies(copies).build();
   }
 
@@ -204,7 +205,7 @@ public final class Cloning {
     }
     long twin = KeptObjects.make(state, former, clone.getNewVolume(), setOfTwin(former), now);
     long source = view.objectOf(former.attributes());
-    if (source == 0 && !former.hasLayout()) {
+    if (!former.isRegular() || (former.size() == 0 && !former.hasLayout())) {
       complete(former, twin);
       return;
     }
@@ -302,6 +303,7 @@ public final class Cloning {
   }
 
   private void fail(String why) {
+    copies.clear();
     clone.setFailure(why);
     become(Phase.FAILED);
   }

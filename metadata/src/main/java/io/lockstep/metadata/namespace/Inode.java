@@ -107,6 +107,16 @@ final class Inode {
     record.setTemporary(value);
   }
 
+  /** Whether a restore has not found this kept object unchanged (P34). */
+  boolean isDoubted() {
+    return record.getDoubted();
+  }
+
+  void doubt() {
+    changed = true;
+    record.setDoubted(true);
+  }
+
   int mode() {
     return attributes.getMode();
   }

@@ -6,13 +6,16 @@ import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeepObjectReply;
 import io.lockstep.wire.message.KeptObjectRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.Layouts;
+import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Decides which object has the bytes of a file as of a snapshot, and records it as a kept row.
@@ -124,6 +127,32 @@ final class KeptObjects {
         orphan.id(),
         KeptObjectRecord.newBuilder().setObject(object).setWhole(true).build());
     return !empty;
+  }
+
+  /** The snapshots that have their bytes in this file or kept object lose them (P34). */
+  void doubt(long id) {
+    long wanted = wantedBy(state, snapshots, id);
+    Change change = new Change(state, now);
+    Inode inode = change.inode(id);
+    if (wanted != 0) {
+      giveUpCopy(id);
+      put(wanted, id, KeptObjectRecord.newBuilder().setWhole(true).build());
+    } else if (inode != null && inode.isDead()) {
+      inode.doubt();
+      change.save();
+    }
+  }
+
+  /** Why one of these copies can never be made, for people. */
+  static Optional<String> lossAmong(Collection<FileCopy> copies, SnapshotView view) {
+    Rows former = new Rows(view);
+    return copies.stream()
+        .filter(copy -> copy.getFrom() == 0 && copy.getSize() > 0)
+        .findFirst()
+        .map(
+            copy ->
+                former.path(former.inode(copy.getFile())).toStringUtf8()
+                    + " cannot be copied: the snapshot has lost it in a metadata restore, so copy the other files from .snapshots");
   }
 
   /** No snapshot needs this object any more: it is deleted like that of a deleted file. */

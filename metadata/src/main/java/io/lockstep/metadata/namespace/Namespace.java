@@ -395,6 +395,12 @@ public final class Namespace {
     return done;
   }
 
+  /** Internal. These objects may have changed or gone, so no snapshot may use them (P34). */
+  public void doubtObjects(
+      KvTransaction transaction, List<SnapshotRecord> snapshots, List<Long> objects, long nowNs) {
+    objects.forEach(new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs))::doubt);
+  }
+
   /** Internal. The files that have had no name yet, and may still get one. */
   public List<Long> temporaryFiles(KvTransaction state) {
     return Orphans.list(

@@ -81,6 +81,7 @@ public final class Reverting {
         // It has ended, and this step is late.
       }
     }
+    KeptObjects.lossAmong(copies.values(), view).ifPresent(this::fail);
     return RevertReply.newBuilder().setRevert(revert).addAllCopies(copies.values()).build();
   }
 
@@ -352,6 +353,7 @@ public final class Reverting {
   }
 
   private void fail(String why) {
+    copies.clear();
     revert.setFailure(why);
     become(Phase.DISCARDING);
   }

@@ -64,8 +64,8 @@ public final class SnapshotView implements KvReader {
   }
 
   /**
-   * The object that has the bytes of a file as of the snapshot; 0 = the file is empty, or is no
-   * regular file.
+   * The object that has the bytes of a file as of the snapshot; 0 = the file is empty, is no
+   * regular file, or has lost its bytes in a restore (P34).
    *
    * @param file as of the snapshot
    */
@@ -74,7 +74,11 @@ public final class SnapshotView implements KvReader {
       return 0;
     }
     KeptObjectRecord kept = KeptRows.decodeObject(get(KeyLayout.object(file.getInode())));
-    return kept != null && kept.getWhole() ? kept.getObject() : file.getInode();
+    if (kept == null || !kept.getWhole()) {
+      return file.getInode();
+    }
+    Inode object = new Rows(state).inode(kept.getObject());
+    return object != null && object.isDoubted() ? 0 : kept.getObject();
   }
 
   /**

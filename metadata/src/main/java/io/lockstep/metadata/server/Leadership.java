@@ -139,7 +139,7 @@ final class Leadership {
             lasting.lockdTerm(),
             lockdHost::beginTerm);
     callBacks = new CallBacks(context);
-    stamps = new Stamps(context, times.stampNs());
+    stamps = new Stamps(context, lockd, times.stampNs());
     oldCopies = new OldCopies(context, daemons);
     replicaOrders = new ReplicaOrders(context, daemons, oldCopies);
     reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));

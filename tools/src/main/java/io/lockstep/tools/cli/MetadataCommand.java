@@ -287,7 +287,7 @@ final class MetadataCommand extends CommandGroup {
               + "Then start the other masters in the same way, without a restore: they join this one.%n"
               + "One that still has its former directory first needs: lockstep master repair --force --data DIR%n"
               + "Files that were created since then will be in lost+found of their volume.%n"
-              + "Snapshots can no longer be read: delete them, and make new ones.%n",
+              + "Snapshots lose the files that were changed since then. Those that snapshot list shows as restored can only be deleted.%n",
           data,
           restore.taken(),
           cluster,

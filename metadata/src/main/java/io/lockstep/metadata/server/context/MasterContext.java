@@ -3,13 +3,16 @@ package io.lockstep.metadata.server.context;
 import io.lockstep.core.Agent;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.Times;
+import io.lockstep.core.Token;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.raft.GroupCommit;
 import io.lockstep.metadata.raft.ReplicatedLog;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Stalls;
@@ -234,5 +237,13 @@ public final class MasterContext {
             }
           });
     }
+  }
+
+  /** Begins an operation that also tells the log of a token that lockd has given out (P34). */
+  public LogOperation.Builder operationAfter(Token given) {
+    LogOperation.Builder operation = LogOperation.newBuilder();
+    return level() < FeatureLevel.FOURTH
+        ? operation
+        : operation.setGivenToken(Convert.message(given));
   }
 }

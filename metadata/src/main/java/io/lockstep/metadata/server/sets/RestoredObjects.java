@@ -1,8 +1,10 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
+import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.Catalogue;
@@ -158,6 +160,8 @@ final class RestoredObjects {
     private void onPages(Map<Integer, Reply> replies) {
       ListSetInodesReply inodes = inodes(cursor);
       TreeMap<Long, ObjectState> objects = new TreeMap<>();
+      Set<Long> written = new TreeSet<>();
+      Token logged = Convert.token(record.getBackupToken());
       long last = last(inodes);
       for (Member member : members) {
         Reply reply = replies.get(member.id());
@@ -174,13 +178,59 @@ final class RestoredObjects {
         last = Math.min(last, last(reply.getListMarks()));
         for (ObjectState object : reply.getListMarks().getObjectsList()) {
           objects.merge(object.getInode(), object, RestoredObjects::witness);
+          if (logged.isOlderThan(Convert.token(object.getNewestToken()))) {
+            written.add(object.getInode());
+          }
         }
       }
-      log(compare(objects.headMap(last, true), inodes.getRowsList(), last), last);
+      List<Long> doubted = doubted(objects, written, inodes.getRowsList(), last);
+      AdoptObjects found = compare(objects.headMap(last, true), inodes.getRowsList(), last);
+      log(found.toBuilder().addAllDoubted(doubted).build(), last);
+    }
+
+    /**
+     * The objects up to {@code last} that may differ from what the backup's snapshots expect (P34).
+     *
+     * @param written those of which any member has a token that the backup does not know
+     */
+    private List<Long> doubted(
+        Map<Long, ObjectState> objects,
+        Set<Long> written,
+        List<ListSetInodesReply.Row> rows,
+        long last) {
+      if (!record.hasBackupToken() || Boolean.FALSE.equals(ports.catalogue(this::hasSnapshots))) {
+        return List.of();
+      }
+      return rows.stream()
+          .map(ListSetInodesReply.Row::getAttributes)
+          .filter(known -> known.getInode() <= last)
+          .filter(
+              known ->
+                  written.contains(known.getInode())
+                      || !isWhole(known, objects.get(known.getInode())))
+          .map(Attributes::getInode)
+          .toList();
+    }
+
+    private boolean hasSnapshots(Catalogue catalogue) {
+      return catalogue.snapshots(record.getVolume()).getSnapshotsList().stream()
+          .anyMatch(snapshot -> !snapshot.getRestored());
+    }
+
+    private boolean isWhole(Attributes known, ObjectState object) {
+      if (record.getFoundEpoch() < record.getBackupEpoch()
+          && known.getNlink() == 0
+          && known.getSize() > Limits.COPY_RANGE_BYTES) {
+        // The member may have fallen behind between two ranges of this copy, which leaves no mark.
+        return false;
+      }
+      return object == null
+          ? known.getSize() == 0
+          : !object.getTombstone() && !object.getHalfRepaired() && size(object) == known.getSize();
     }
 
     private void log(AdoptObjects adopt, long last) {
-      if (adopt.getItemsCount() == 0) {
+      if (adopt.getItemsCount() == 0 && adopt.getDoubtedCount() == 0) {
         onCompared(last);
         return;
       }

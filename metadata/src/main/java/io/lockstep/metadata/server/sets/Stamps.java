@@ -2,13 +2,13 @@ package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.Lineage;
 import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.DaemonMemory;
-import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.LogStamp;
 import io.lockstep.wire.message.NoteStamps;
 import io.lockstep.wire.message.Reply;
@@ -25,6 +25,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Stamps {
   private final MasterContext context;
+  private final Lockd lockd;
   private final long periodNs;
 
   /** The stamps that daemons have reported, until the log has them. */
@@ -36,8 +37,9 @@ public final class Stamps {
   /** Those of the last stamp that this leader has logged. */
   private Set<UUID> heardBefore = Set.of();
 
-  public Stamps(MasterContext context, long periodNs) {
+  public Stamps(MasterContext context, Lockd lockd, long periodNs) {
     this.context = context;
+    this.lockd = lockd;
     this.periodNs = periodNs;
   }
 
@@ -111,7 +113,7 @@ public final class Stamps {
             note.addStoredBuilder().setDaemon(Convert.message(daemon)).setStamp(stamp));
     Map<UUID, Long> sent = Map.copyOf(unlogged);
     context.log(
-        LogOperation.newBuilder().setNoteStamps(note),
+        context.operationAfter(lockd.newestToken()).setNoteStamps(note),
         reply -> {
           if (Replies.isOk(reply)) {
             sent.forEach(unlogged::remove);

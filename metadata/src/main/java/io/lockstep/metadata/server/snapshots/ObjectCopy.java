@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.snapshots;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -47,7 +48,7 @@ public final class ObjectCopy {
   private static final Logger LOG = LoggerFactory.getLogger(ObjectCopy.class);
 
   /** Copied in one request, so that hardly any healthy member misses the deadline. */
-  public static final long RANGE_BYTES = 64L << 20;
+  public static final long RANGE_BYTES = Limits.COPY_RANGE_BYTES;
 
   /** One range gets the time of this many calls. */
   private static final int RANGE_CALLS = 15;

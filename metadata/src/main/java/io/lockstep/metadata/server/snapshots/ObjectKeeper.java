@@ -238,7 +238,7 @@ public final class ObjectKeeper {
       }
       KeptObject kept = KeptObject.newBuilder().setInode(inode).setObject(copy).build();
       ports.log(
-          LogOperation.newBuilder().setKeptObject(kept),
+          ports.operationAfter(seal).setKeptObject(kept),
           reply -> {
             if (Replies.code(reply) == ErrorCode.BUSY) {
               giveUp(ErrorCode.BUSY);

@@ -5,6 +5,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.NamedObjects;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
+import io.lockstep.metadata.catalogue.SnapshotSurvival;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
@@ -127,6 +128,10 @@ public final class SnapshotReads {
     if (to == null && Reverting.isUnderWay(all.getRevert())) {
       return Replies.failure(ErrorCode.RESOURCE_BUSY, "the volume is being reverted");
     }
+    Reply early = SnapshotSurvival.refusal(catalogue, volume);
+    if (early != null) {
+      return early;
+    }
     long toId = to == null ? SnapshotDiff.PRESENT : to.getSnapshot();
     SnapshotDiff diff = new SnapshotDiff(state, all.getSnapshotsList(), from.getSnapshot(), toId);
     return Reply.newBuilder().setDiffSnapshots(diff.page(request, DIFF_KEYS_PER_ANSWER)).build();
@@ -152,6 +157,9 @@ public final class SnapshotReads {
       if (attributes == null || attributes.getVolume() != volume) {
         return Replies.failure(
             ErrorCode.STALE_HANDLE, "inode " + inode + " is not in snapshot " + snapshot.getName());
+      }
+      if (SnapshotSurvival.waits(catalogue, attributes.getSet())) {
+        return Replies.failure(ErrorCode.SET_CLOSED, "a restore has not checked the file yet");
       }
       found.add(attributes);
     }

@@ -384,7 +384,7 @@ public final class Snapshots {
               .setEverySeconds(everySeconds)
               .setRequestId(request.getRequestId())
               .build();
-      ports.log(LogOperation.newBuilder().setCutSnapshot(cut), this::onCut);
+      ports.log(ports.operationAfter(lockd.newestToken()).setCutSnapshot(cut), this::onCut);
     }
 
     private void onCut(Reply reply) {

@@ -51,7 +51,7 @@ final class MasterLoss {
 
   private static String restore(MasterView last) {
     String data = last.disk().directory().isEmpty() ? "DIR" : Shell.quote(last.disk().directory());
-    return (", give up all snapshots, and the metadata changes that only they have, on %s:"
+    return (", give up the last changes that only they have, on %s:"
             + " lockstep cluster stop, then lockstep metadata restore %s --data %s, then lockstep cluster start")
         .formatted(last.master(), data, data);
   }

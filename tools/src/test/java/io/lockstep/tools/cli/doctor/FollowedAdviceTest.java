@@ -70,6 +70,7 @@ class FollowedAdviceTest {
     try (SimulatedMachines started = new SimulatedMachines()) {
       machines = started;
       machines.save("old");
+      machines.snapshot();
       List<SimDisk.Image> images =
           machines.all().stream().map(each -> each.disk.disk().image(true)).toList();
       // A copy of the last seconds cannot be told from its directory.
@@ -86,6 +87,9 @@ class FollowedAdviceTest {
       assertThat(machines.read("old")).as("%s", heard).isEqualTo("old");
       if ((keepsAll(first) && !firstIsBehind) || keepsAll(second) || keepsAll(third)) {
         assertThat(machines.read("new")).as("%s", heard).isEqualTo("new");
+      }
+      if (keepsAll(second) || keepsAll(third)) {
+        assertThat(machines.readInSnapshot("old")).as("%s", heard).isEqualTo("old");
       }
       machines.save("later");
     }

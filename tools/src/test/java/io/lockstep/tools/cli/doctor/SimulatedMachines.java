@@ -24,6 +24,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.ForgetDaemon;
 import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.Reply;
@@ -173,11 +174,29 @@ final class SimulatedMachines implements AutoCloseable {
   }
 
   String read(String name) {
+    return onMount(() -> text(open(name)));
+  }
+
+  private String text(long handle) throws Outcome {
+    ByteBuffer bytes = ByteBuffer.allocate(100);
+    int count = mount.vfs().files().read(handle, 0, bytes);
+    return new String(bytes.array(), 0, count, StandardCharsets.UTF_8);
+  }
+
+  void snapshot() throws Outcome {
+    order(
+        Request.newBuilder()
+            .setCreateSnapshot(CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("s")));
+  }
+
+  String readInSnapshot(String file) {
     return onMount(
         () -> {
-          ByteBuffer bytes = ByteBuffer.allocate(100);
-          int count = mount.vfs().files().read(open(name), 0, bytes);
-          return new String(bytes.array(), 0, count, StandardCharsets.UTF_8);
+          long inode = mount.vfs().options().root();
+          for (String name : List.of(".snapshots", "s", file)) {
+            inode = mount.vfs().lookup(inode, ByteString.copyFromUtf8(name)).getInode();
+          }
+          return text(mount.vfs().files().open(Caller.getDefaultInstance(), inode, OpenMode.READ));
         });
   }
 

@@ -1,0 +1,134 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Token;
+import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.EpochJumps;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SetEpoch;
+import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.TokenMessage;
+import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which snapshots outlive a restore of the metadata (P34). The replicas may be ahead of the
+ * restored log: the token of each object shows that. They may also be behind it, which only the
+ * epoch and the stamp of their set show. Internal. Immutable.
+ */
+public final class SnapshotSurvival {
+  private static final byte[] TOKEN = Keys.of(Tables.GIVEN_TOKEN);
+
+  private SnapshotSurvival() {}
+
+  static void note(KvTransaction state, TokenMessage given) {
+    if (loggedToken(state).isOlderThan(Convert.token(given))) {
+      state.put(TOKEN, given.toByteArray());
+    }
+  }
+
+  /**
+   * lockd grants only after keeping, so the log has what was kept for all tokens up to this one.
+   */
+  private static Token loggedToken(KvReader state) {
+    TokenMessage token = Catalogue.read(TokenMessage.parser(), state.get(TOKEN));
+    return token == null ? Token.NONE : Convert.token(token);
+  }
+
+  /** Notes how far a replica must have come to have all bytes of the snapshot on its disk. */
+  static SnapshotRecord onReady(KvReader state, SnapshotRecord snapshot) {
+    Catalogue catalogue = new Catalogue(state);
+    if (catalogue.level() < FeatureLevel.FOURTH) {
+      return snapshot;
+    }
+    SnapshotRecord.Builder ready = snapshot.toBuilder().clearReadyEpochs();
+    for (SetEpoch each : snapshot.getReopenedList()) {
+      ready.addReadyEpochs(
+          each.toBuilder().setEpoch(catalogue.set(each.getSet()).getConfig().getEpoch()));
+    }
+    return ready.setReadyStamp(new StampTable(state).number()).build();
+  }
+
+  /** Returns the set with what the backup knows. An unfinished restore keeps its own values. */
+  static SetRecord onRestore(KvTransaction state, SetRecord set) {
+    Token token = loggedToken(state);
+    if (token.equals(Token.NONE)) {
+      giveUp(state, set.getVolume(), snapshot -> true);
+      return set;
+    }
+    return set.toBuilder()
+        .setBackupEpoch(Math.max(set.getBackupEpoch(), set.getConfig().getEpoch()))
+        .setBackupToken(isUncompared(set) ? set.getBackupToken() : Convert.message(token))
+        .build();
+  }
+
+  /** The restore has chosen the replicas with which this set goes on. */
+  static void onTakenOver(KvTransaction state, SetRecord set) {
+    // Another restore or a fallback may have given a high epoch to old bytes.
+    boolean otherHistory =
+        EpochJumps.isBetween(set.getBackupEpoch(), set.getFoundEpoch())
+            || InodeOrigins.of(state).stream()
+                .anyMatch(log -> Lineage.haveForked(log, set.getFoundHistory()));
+    giveUp(
+        state,
+        set.getVolume(),
+        snapshot ->
+            epochOf(set, snapshot.getReopenedList()).isPresent()
+                && (otherHistory || isBehind(set, snapshot)));
+  }
+
+  private static boolean isBehind(SetRecord set, SnapshotRecord snapshot) {
+    return set.getFoundEpoch()
+            < epochOf(set, snapshot.getReadyEpochsList()).orElse(set.getBackupEpoch())
+        || set.getFoundStamp() + RestoreQuorum.LAG_MAX < snapshot.getReadyStamp();
+  }
+
+  private static OptionalLong epochOf(SetRecord set, List<SetEpoch> epochs) {
+    return epochs.stream()
+        .filter(each -> each.getSet() == set.getConfig().getSet())
+        .mapToLong(SetEpoch::getEpoch)
+        .findAny();
+  }
+
+  /** From now on, these snapshots can only be deleted. */
+  static void giveUp(KvTransaction state, long volume, Predicate<SnapshotRecord> lost) {
+    VolumeSnapshotsRecord.Builder all = new Catalogue(state).snapshots(volume).toBuilder();
+    all.getSnapshotsBuilderList().stream()
+        .filter(snapshot -> lost.test(snapshot.build()))
+        .forEach(snapshot -> snapshot.setRestored(true));
+    if (all.getSnapshotsCount() > 0) {
+      Catalogue.put(state, volume, all.build());
+    }
+  }
+
+  /** Whether a restore has yet to find out which objects of this set snapshots may use. */
+  public static boolean waits(Catalogue catalogue, long set) {
+    SetRecord record = catalogue.set(set);
+    return record != null && record.hasBackupToken() && isUncompared(record);
+  }
+
+  /** Refuses to use a snapshot as a whole while a set of its volume {@link #waits}; else null. */
+  public static @Nullable Reply refusal(Catalogue catalogue, VolumeRecord volume) {
+    return volume.getSetsList().stream().anyMatch(set -> waits(catalogue, set))
+        ? Replies.failure(
+            ErrorCode.RESOURCE_BUSY,
+            "volume '"
+                + volume.getName()
+                + "' still waits for replicas after a metadata restore: see lockstep doctor")
+        : null;
+  }
+
+  private static boolean isUncompared(SetRecord set) {
+    return set.getConfig().getReopenedEpoch() < set.getRestoredEpoch();
+  }
+}
