@@ -82,6 +82,9 @@ record Recipe(
   /** From this seed on, snapshots are checked after a restore. */
   private static final long FIRST_SNAPSHOT_RESTORE = 1_798_810_000_000L;
 
+  /** From this seed on, reads overlap in the storage daemons of every other run. */
+  private static final long FIRST_PREFETCHES = 1_798_810_000_000L;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -455,6 +458,9 @@ record Recipe(
     }
     if (seed >= FIRST_HISTORY) {
       variants.withHistory();
+    }
+    if (seed >= FIRST_PREFETCHES && new SplittableRandom(seed).nextBoolean()) {
+      variants.withPrefetches();
     }
     if (seed >= FIRST_GUARDED) {
       variants.withGuardedLogs();

@@ -123,6 +123,7 @@ public final class StorageNode {
             host.newAgent("control"),
             List.of(host.newAgent("disk0"), host.newAgent("disk1")),
             this::onIo,
+            variants.prefetches ? this::onIo : null,
             () -> {});
     StorageDaemonOptions usual = StorageDaemonOptions.of(disk.root(), masters.addresses());
     StorageDaemonOptions options =

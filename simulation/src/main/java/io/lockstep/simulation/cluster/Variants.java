@@ -60,6 +60,7 @@ public final class Variants {
   private boolean moves;
   boolean history;
   boolean guardsLogs;
+  boolean prefetches;
 
   /** 0 = as in production. */
   private long segmentBytes;
@@ -127,6 +128,12 @@ public final class Variants {
   /** All parts as in production. */
   public static Variants production() {
     return new Variants();
+  }
+
+  /** Each read waits for the disk beside the disk agent, so that others overtake it. */
+  public Variants withPrefetches() {
+    prefetches = true;
+    return this;
   }
 
   /** The leader records events. That changes the events of a seed. */

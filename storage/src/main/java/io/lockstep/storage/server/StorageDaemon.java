@@ -250,6 +250,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       daemon.replicas.open();
       daemon.census.open();
       disks.forEach(disk -> disk.syncTogetherOn(directories.root()));
+      disks.forEach(disk -> disk.prefetchOn(agents.readers()));
       opened = true;
       return daemon;
     } catch (IOException e) {

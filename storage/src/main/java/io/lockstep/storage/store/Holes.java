@@ -33,6 +33,14 @@ public final class Holes {
 
     int posix_fadvise(int fd, long offset, long length, int advice);
 
+    /** With exactly six numbers, jnr-ffi's stub for x86-64 would pass a wrong sixth. */
+    long mmap(
+        long address, long length, int protection, int flags, int fd, long offset, int unused);
+
+    int mincore(long address, long length, byte[] pages);
+
+    int munmap(long address, long length);
+
     int close(int fd);
   }
 

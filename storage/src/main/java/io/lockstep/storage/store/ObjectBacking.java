@@ -283,6 +283,10 @@ final class ObjectBacking {
     return file;
   }
 
+  boolean isOpen() {
+    return file != null;
+  }
+
   void closeFile() {
     if (file != null) {
       file.letGo();

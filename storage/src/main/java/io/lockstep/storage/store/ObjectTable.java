@@ -22,6 +22,7 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the objects of one disk agent in memory, and a limited number of their files open. The
@@ -139,6 +140,11 @@ public final class ObjectTable {
       evict();
     }
     return object;
+  }
+
+  /** Null unless the object is in memory. */
+  @Nullable StoredObject loaded(ObjectKey key) {
+    return objects.get(key);
   }
 
   private void removeLeftovers(StoredObject loaded) throws IOException, Outcome {

@@ -1,18 +1,54 @@
 package io.lockstep.storage.store;
 
+import com.kenai.jffi.PageManager;
 import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Regions;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** Has the kernel forget cached pages, for which the JDK has no call. Immutable. */
+/**
+ * Asks the kernel about cached pages, or has it forget them. The JDK has no calls for that.
+ * Immutable.
+ */
 final class PageCache {
   private static final int DONT_NEED = 4;
+  private static final int NO_ACCESS = 0;
+  private static final int SHARED = 1;
+  private static final long MAP_FAILED = -1;
 
   /** The kernel keeps a folio that a range covers only in part. */
   private static final long FOLIO_BYTES_MAX = 2 << 20;
 
   private PageCache() {}
+
+  /** Whether all these bytes are cached; false if the kernel does not say. Starts no reading. */
+  static boolean holds(Path file, Range bytes) {
+    Holes.LibC libc = Holes.calls(file);
+    if (libc == null) {
+      return false;
+    }
+    long pageBytes = PageManager.getInstance().pageSize();
+    long from = bytes.offset() - bytes.offset() % pageBytes;
+    long length = bytes.end() - from;
+    long address;
+    try {
+      int fd = Holes.open(libc, file);
+      address = libc.mmap(0, length, NO_ACCESS, SHARED, fd, from, 0);
+      libc.close(fd);
+    } catch (IOException e) {
+      return false;
+    }
+    if (address == MAP_FAILED) {
+      return false;
+    }
+    byte[] pages = new byte[(int) ((length - 1) / pageBytes + 1)];
+    boolean cached = libc.mincore(address, length, pages) == 0;
+    libc.munmap(address, length);
+    for (byte page : pages) {
+      cached &= (page & 1) != 0;
+    }
+    return cached;
+  }
 
   /** Dirty pages stay, so no write that can still reach the disk is lost. */
   static void dropClean(Path file, Regions regions) throws IOException {

@@ -51,6 +51,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
@@ -94,7 +95,7 @@ final class TestCluster implements AutoCloseable {
   private final CompletableFuture<Void>[] registered;
   private final Set<String> notes = ConcurrentHashMap.newKeySet();
   private final CompletableFuture<Void> healed = new CompletableFuture<>();
-  private final Map<Integer, ExecutorService> pools = new HashMap<>();
+  private final Map<Integer, StorageAgents> pools = new HashMap<>();
   private SetConfigMessage config;
   private MarkRules markRules = MarkRules.DEFAULT;
   private volatile int level = FeatureLevel.HIGHEST;
@@ -235,7 +236,7 @@ final class TestCluster implements AutoCloseable {
             new StorageDaemon.Parts(
                 RocksRows::new, markRules, healRules, replicaRules, layerRules));
     daemons[member - 1] = daemon;
-    pools.put(member, (ExecutorService) agents.io());
+    pools.put(member, agents);
     peers.put(address(member), daemon);
     daemon.start(address(member));
   }
@@ -260,7 +261,11 @@ final class TestCluster implements AutoCloseable {
 
   /** Does the first step of a stop: the daemon can start no more blocking work. */
   void stopIo(int member) {
-    pools.get(member).shutdown();
+    ((ExecutorService) pools.get(member).io()).shutdown();
+  }
+
+  ThreadPoolExecutor readers(int member) {
+    return (ThreadPoolExecutor) pools.get(member).readers();
   }
 
   void stopDaemon(int member) {

@@ -14,10 +14,11 @@ import io.lockstep.wire.message.Request.BodyCase;
  */
 final class ConnectionLoad {
   /**
-   * Unfinished reads of one connection. These keep a server's threads busy. More would only wait in
-   * its queues, in front of the requests of other clients.
+   * Unfinished small reads of one connection; fewer if they are large. These keep a server's
+   * threads and its disk busy. More would only wait in its queues, in front of the requests of
+   * other clients.
    */
-  static final int READS_MAX = 8;
+  static final int READS_MAX = 8 * Reservation.SHARES_MAX;
 
   private final ServerLimits limits;
   private final SharedLoad.Place place;
@@ -46,7 +47,7 @@ final class ConnectionLoad {
 
   /** Whether there is room for another request that reserves this much. */
   boolean hasRoom(Reservation reserved) {
-    if (reserved.isRead() && reads == READS_MAX) {
+    if (reads + reserved.readShares() > READS_MAX) {
       return false;
     }
     return isIdle() || place.hasRoom(reserved.bytes(), limits);
@@ -54,7 +55,7 @@ final class ConnectionLoad {
 
   void onExecute(Reservation reserved) {
     executing++;
-    reads += reserved.isRead() ? 1 : 0;
+    reads += reserved.readShares();
     place.add(reserved.requests(), reserved.bytes());
   }
 
@@ -67,7 +68,7 @@ final class ConnectionLoad {
   /** The socket has taken the answer, or the connection is gone. */
   void onWritten(Reservation reserved) {
     unwritten--;
-    reads -= reserved.isRead() ? 1 : 0;
+    reads -= reserved.readShares();
     place.add(-reserved.requests(), -reserved.bytes());
     maybeLeave();
   }

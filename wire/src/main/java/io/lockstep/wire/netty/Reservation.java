@@ -10,11 +10,14 @@ import io.lockstep.wire.message.Request;
  *
  * @param requests 1, or the number of writes or reads in a bundle
  * @param bytes of the request, and the most that the payload of its answer can have
- * @param isRead whether it reads a file or lists a directory. Such a request waits for no client
- *     for long, so it ends even while the server takes nothing more from its connection.
+ * @param readShares above 0 if it reads a file or lists a directory. Such a request waits for no
+ *     client for long, so it ends even while the server takes nothing more from its connection.
  */
-record Reservation(int requests, long bytes, boolean isRead) {
-  static final Reservation NONE = new Reservation(0, 0, false);
+record Reservation(int requests, long bytes, int readShares) {
+  /** Of a large read or a listing. A small read takes one. */
+  static final int SHARES_MAX = 8;
+
+  static final Reservation NONE = new Reservation(0, 0, 0);
 
   static Reservation of(Request request, Payload payload) {
     int answer =
@@ -30,10 +33,11 @@ record Reservation(int requests, long bytes, boolean isRead) {
     return new Reservation(
         Math.max(1, writes + reads),
         request.getSerializedSize() + (long) payload.sizeBytes() + answerMax,
-        request.hasReadObject()
-            || request.hasReadObjects()
-            || request.hasReadDirectory()
-            || request.hasReadDirectories()
-            || request.hasOpenAhead());
+        switch (request.getBodyCase()) {
+          case READ_OBJECT ->
+              (int) Math.min(SHARES_MAX, 1 + answerMax * SHARES_MAX / Limits.PAYLOAD_BYTES_MAX);
+          case READ_OBJECTS, READ_DIRECTORY, READ_DIRECTORIES, OPEN_AHEAD -> SHARES_MAX;
+          default -> 0;
+        });
   }
 }

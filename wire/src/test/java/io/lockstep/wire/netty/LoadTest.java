@@ -11,6 +11,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.AcquireLease;
+import io.lockstep.wire.message.ReadObject;
 import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -30,6 +31,7 @@ import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
@@ -435,8 +437,9 @@ class LoadTest {
     assertThat(most.get()).isBetween(clients, 10 + clients);
   }
 
-  @Test
-  void floodOfReadsWaitsInItsConnection() throws Exception {
+  @ParameterizedTest
+  @CsvSource({"1, 64", "1048576, 8"})
+  void floodOfReadsWaitsInItsConnection(int length, int atOnce) throws Exception {
     BlockingQueue<Responder> reads = new LinkedBlockingQueue<>();
     AtomicInteger most = new AtomicInteger();
     NettyServer server =
@@ -448,15 +451,17 @@ class LoadTest {
             });
     Peer peer = net.peer(server);
     List<CompletableFuture<Reply>> calls = new ArrayList<>();
+    Request read =
+        Request.newBuilder().setReadObject(ReadObject.newBuilder().setLength(length)).build();
     for (int i = 0; i < 200; i++) {
-      calls.add(Calls.async(peer, Loopback.read(1), 60 * Loopback.SECOND));
+      calls.add(Calls.async(peer, read, 60 * Loopback.SECOND));
     }
-    await().atMost(Duration.ofSeconds(20)).until(() -> most.get() >= ConnectionLoad.READS_MAX);
+    await().atMost(Duration.ofSeconds(20)).until(() -> most.get() >= atOnce);
     for (int i = 0; i < calls.size(); i++) {
       reads.poll(20, TimeUnit.SECONDS).ok();
     }
     assertThat(calls).allMatch(call -> Replies.isOk(call.join()));
-    assertThat(most).hasValue(ConnectionLoad.READS_MAX);
+    assertThat(most).hasValue(atOnce);
   }
 
   /** Without shares, the flood would take all of the 90 places. */

@@ -109,6 +109,8 @@ public final class DiskAgent {
   private final Tools tools;
   private final SyncGroup group;
   private final LoneSyncs lone;
+  private final Prefetcher prefetcher;
+  private int batchSize;
 
   private final Map<StoredObject, SyncJob> syncs = new HashMap<>();
   private final ReentrantLock lock = new ReentrantLock();
@@ -137,6 +139,7 @@ public final class DiskAgent {
     this.tools = tools;
     this.group = new SyncGroup(agent, tools.io());
     this.lone = new LoneSyncs(agent, () -> inboxSize() > 1);
+    this.prefetcher = new Prefetcher(agent.clock(), () -> batchSize + inboxSize() > 1);
   }
 
   /** Lets this agent sync many files with one call. Called before its first operation. */
@@ -147,6 +150,15 @@ public final class DiskAgent {
     if (opened != null) {
       agent.deliver(() -> group.use(() -> syncAll(opened)));
     }
+  }
+
+  /** Follows {@link #syncTogetherOn}. */
+  public void prefetchOn(@Nullable Executor readers) {
+    prefetcher.use(readers, !hasKernelFiles);
+  }
+
+  public Prefetcher prefetcher() {
+    return prefetcher;
   }
 
   private void syncAll(FilesystemSync opened) throws IOException {
@@ -342,7 +354,8 @@ public final class DiskAgent {
   }
 
   private void runBatch(List<DiskOperation> operations) {
-    List<DiskOperation> admitted = new ArrayList<>(operations.size());
+    batchSize = operations.size();
+    List<DiskOperation> admitted = new ArrayList<>(batchSize);
     try (DbBatch batch = tools.db().batch()) {
       for (DiskOperation operation : operations) {
         try {

@@ -15,6 +15,8 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
 import io.lockstep.storage.store.BlockHashes;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.Prefetch;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -51,10 +53,18 @@ public final class Reads {
 
     abstract void answer(DiskAgent agent, StoredObject object) throws Outcome;
 
+    /** True if the operation waits for the disk elsewhere, and will be decided again. */
+    boolean tryPrefetch(DiskAgent agent) throws IOException, Outcome {
+      return false;
+    }
+
     @Override
     public final boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
       checkDeadline(agent);
       replica().checkReader(context.getEpoch());
+      if (tryPrefetch(agent)) {
+        return false;
+      }
       StoredObject object = object(agent, context.getInode());
       if (object.marks().tombstone()) {
         throw new Outcome(ErrorCode.OBJECT_DELETED, "object " + object.key() + " is dead");
@@ -67,10 +77,27 @@ public final class Reads {
   /** Reads bytes for a client. */
   public static DiskOperation read(Call call, ReadObject request) {
     return new ClientRead(call, request.getContext()) {
+      private boolean prefetched;
+      private long beginNs;
+
+      @Override
+      boolean tryPrefetch(DiskAgent agent) throws IOException, Outcome {
+        checkRead(request.getOffset(), request.getLength());
+        beginNs = agent.nowNs();
+        if (prefetched || !agent.prefetcher().isNeeded()) {
+          return false;
+        }
+        prefetched = true;
+        ObjectKey key = new ObjectKey(replica().set, request.getContext().getInode());
+        Prefetch prefetch =
+            Prefetch.of(agent.table(), key, request.getOffset(), request.getLength());
+        return agent.prefetcher().tryRun(prefetch, () -> agent.resume(this));
+      }
+
       @Override
       void answer(DiskAgent agent, StoredObject object) throws Outcome {
-        checkRead(request.getOffset(), request.getLength());
         Payload bytes = object.read(request.getOffset(), request.getLength());
+        agent.prefetcher().onRead(beginNs);
         agent.counters().reads.increment();
         agent.counters().readBytes.add(bytes.sizeBytes());
         reply(Replies.OK, bytes);

@@ -1,0 +1,79 @@
+package io.lockstep.storage.server.disk;
+
+import io.lockstep.core.Clock;
+import io.lockstep.storage.store.Prefetch;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a disk agent from waiting for the disk in a client's read. If the bytes are not cached,
+ * another thread runs a {@link Prefetch}, and the read then begins anew. So many reads wait for the
+ * disk side by side, and yet each sees its object between two changes.
+ *
+ * <p>The detour costs two wake-ups. So the agent takes it only while reads keep other work waiting.
+ *
+ * <p>Confined to its disk agent.
+ */
+public final class Prefetcher {
+  /** About the cost of the detour. */
+  static final long SLOW_NS = TimeUnit.MICROSECONDS.toNanos(100);
+
+  static final long NEEDED_NS = TimeUnit.SECONDS.toNanos(1);
+
+  private final Clock clock;
+  private final BooleanSupplier othersWait;
+  private volatile @Nullable Executor readers;
+  private volatile boolean always;
+  private long neededUntilNs;
+
+  Prefetcher(Clock clock, BooleanSupplier othersWait) {
+    this.clock = clock;
+    this.othersWait = othersWait;
+    this.neededUntilNs = clock.nowNs();
+  }
+
+  /**
+   * Called before the first read.
+   *
+   * @param simulated whether reads take time only in that executor
+   */
+  void use(@Nullable Executor threads, boolean simulated) {
+    readers = threads;
+    always = simulated;
+  }
+
+  /** The agent itself has read since this time. */
+  public void onRead(long beginNs) {
+    long nowNs = clock.nowNs();
+    if (nowNs - beginNs > SLOW_NS && othersWait.getAsBoolean()) {
+      neededUntilNs = nowNs + NEEDED_NS;
+    }
+  }
+
+  public boolean isNeeded() {
+    return readers != null && (always || neededUntilNs - clock.nowNs() > 0);
+  }
+
+  /** Runs both on another thread. False if there is nothing to fetch, or the daemon is closing. */
+  public boolean tryRun(@Nullable Prefetch prefetch, Runnable then) {
+    if (prefetch == null) {
+      return false;
+    }
+    try {
+      readers.execute(
+          () -> {
+            try {
+              prefetch.run();
+            } finally {
+              then.run();
+            }
+          });
+      return true;
+    } catch (RejectedExecutionException e) {
+      return false;
+    }
+  }
+}
