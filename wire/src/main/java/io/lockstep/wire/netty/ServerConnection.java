@@ -408,17 +408,30 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   @Override
   public void answer(Reply reply, Payload payload, Reservation reserved) {
     if (ctx.executor().inEventLoop()) {
-      onAnswer(reply, payload, reserved);
+      onAnswer(reply, payload, reserved, ctx::flush);
+      return;
+    }
+    if (payload.sizeBytes() <= LendingLoop.PAYLOAD_BYTES_MAX
+        && LendingLoop.tryBorrow(ctx.executor(), () -> tryAnswerAlone(reply, payload, reserved))) {
       return;
     }
     try {
-      ctx.executor().execute(() -> onAnswer(reply, payload, reserved));
+      ctx.executor().execute(() -> onAnswer(reply, payload, reserved, ctx::flush));
     } catch (RejectedExecutionException e) {
       payload.release(); // The server is closed.
     }
   }
 
-  private void onAnswer(Reply reply, Payload payload, Reservation reserved) {
+  /** Many answers are left to the loop, which sends them in one packet. */
+  private boolean tryAnswerAlone(Reply reply, Payload payload, Reservation reserved) {
+    boolean alone = state == State.SERVING && work.isExecutingFew();
+    if (alone) {
+      onAnswer(reply, payload, reserved, () -> Sockets.flushNow(ctx.channel()));
+    }
+    return alone;
+  }
+
+  private void onAnswer(Reply reply, Payload payload, Reservation reserved, Runnable flush) {
     work.onAnswer();
     if (state == State.CLOSED || closeIfHalting()) {
       payload.release();
@@ -433,7 +446,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
                 }
                 onRoomChanged();
               });
-      ctx.flush();
+      flush.run();
     }
     maybeFinish();
   }
@@ -511,15 +524,26 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
       pushesUnderWay.decrementAndGet();
       return false;
     }
+    if (LendingLoop.tryBorrow(ctx.executor(), () -> tryPushNow(push))) {
+      return true;
+    }
     try {
-      ctx.executor().execute(() -> onPush(push));
+      ctx.executor().execute(() -> onPush(push, ctx::flush));
       return true;
     } catch (RejectedExecutionException e) {
       return false; // The server is closed.
     }
   }
 
-  private void onPush(Push push) {
+  private boolean tryPushNow(Push push) {
+    boolean serving = state == State.SERVING;
+    if (serving) {
+      onPush(push, () -> Sockets.flushNow(ctx.channel()));
+    }
+    return serving;
+  }
+
+  private void onPush(Push push, Runnable flush) {
     if (closeIfHalting()) {
       return;
     }
@@ -528,6 +552,6 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
         .writer
         .write(ctx, FrameType.PUSH, push, Payload.EMPTY)
         .addListener(done -> pushesUnderWay.decrementAndGet());
-    ctx.flush();
+    flush.run();
   }
 }

@@ -43,7 +43,7 @@ public final class Reads {
   private Reads() {}
 
   /** A client's read of an object. Only an RW member answers it (I4). */
-  private abstract static class ClientRead extends RequestOperation {
+  abstract static class ClientRead extends RequestOperation {
     private final ObjectContext context;
 
     ClientRead(Call call, ObjectContext context) {
