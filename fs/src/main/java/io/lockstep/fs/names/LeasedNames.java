@@ -47,7 +47,7 @@ public final class LeasedNames {
      */
     @Nullable OwnListing ownListing;
 
-    /** Null until the master has listed it. */
+    /** Null until it is listed. */
     @Nullable ListedOrder order;
 
     /** The subdirectories that listings have shown, in their order. Only a hint. */
@@ -221,6 +221,10 @@ public final class LeasedNames {
       if (notesUses && entry.getType() == FileType.DIRECTORY) {
         directory.subdirectories.add(entry.getInode());
       }
+    }
+    if (notesUses) {
+      directory.order = new ListedOrder(directory.inode, page.getParent());
+      directory.order.add(page.getEntriesList());
     }
     return page;
   }

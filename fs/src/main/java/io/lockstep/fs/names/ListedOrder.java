@@ -10,8 +10,8 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The order in which the master has listed the files and subdirectories of one directory. It is
- * only a hint, so changes do not update it. Confined to the lock of its {@link NameCache}.
+ * The order in which the files and subdirectories of one directory were listed. It is only a hint,
+ * so changes do not update it. Confined to the lock of its {@link NameCache}.
  */
 final class ListedOrder {
   private static final int ENTRIES_MAX = 1 << 18;

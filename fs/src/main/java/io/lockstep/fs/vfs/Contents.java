@@ -99,6 +99,11 @@ public interface Contents {
       }
 
       @Override
+      public int fetchableBytes(long inode) {
+        return client.fetchableBytes(inode);
+      }
+
+      @Override
       public void onCreated(NewFile file) {
         client.onCreated(file);
       }
@@ -211,6 +216,11 @@ public interface Contents {
 
   /** Fetches the bytes of these open files, as far as they are leased and small. */
   default void fetch(List<Long> inodes) {}
+
+  /** The size of a file that is worth a {@link #fetch}; 0 for any other. */
+  default int fetchableBytes(long inode) {
+    return 0;
+  }
 
   /** Whether the volume has a limit of bytes. */
   default boolean hasQuota() {

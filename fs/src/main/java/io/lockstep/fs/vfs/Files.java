@@ -184,6 +184,9 @@ public final class Files {
     OpenFile file = handles.get(handle);
     OperationLog.phase("content");
     file.content().beforeRead(file.descriptor());
+    if (offset == 0 && !file.mode().write() && !file.mode().direct()) {
+      opener.ahead().beforeRead(file.inode());
+    }
     // Asks once, even if the answer is short. A second question for the rest might wait for the
     // next lease. The kernel would keep the pages of the first answer locked until then, which
     // holds up other mounts, and would keep their old bytes afterwards.

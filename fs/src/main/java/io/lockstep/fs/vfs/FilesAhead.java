@@ -12,6 +12,7 @@ import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.OpenAhead;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.posix.Inodes;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +28,7 @@ final class FilesAhead {
   private final Names names;
   private final OpenInodes openInodes;
   private final AheadWindow window;
+  private final AheadWindow leasedWindow;
 
   FilesAhead(MasterCalls master, Contents contents, Names names, OpenInodes openInodes) {
     this.master = master;
@@ -34,6 +36,7 @@ final class FilesAhead {
     this.names = names;
     this.openInodes = openInodes;
     this.window = AheadWindow.ofFiles(master.clock().nowNs());
+    this.leasedWindow = AheadWindow.ofFiles(master.clock().nowNs());
   }
 
   /** A program opens a file to read it. Fails only if the master does not answer in time. */
@@ -64,6 +67,33 @@ final class FilesAhead {
               .getGrantsMap();
     } finally {
       read(guesses, grants);
+    }
+  }
+
+  /**
+   * The kernel asks for the start of a file. Files that were used a moment ago still have their
+   * leases, so {@link #beforeOpen} leaves them out. But the caches may have dropped their bytes.
+   */
+  void beforeRead(long inode) {
+    boolean cached = contents.fetchableBytes(inode) == 0;
+    long nowNs = master.clock().nowNs();
+    leasedWindow.onUse(inode, cached, nowNs);
+    int max = cached ? 0 : leasedWindow.size(nowNs);
+    if (max == 0) {
+      return;
+    }
+    List<Long> guesses = new ArrayList<>();
+    long bytes = 0;
+    for (long next : names.cache().filesFrom(inode, max)) {
+      int size = contents.fetchableBytes(next);
+      bytes += size;
+      if (size > 0 && bytes <= Limits.PAYLOAD_BYTES_MAX) {
+        guesses.add(next);
+      }
+    }
+    leasedWindow.onFetched(guesses);
+    if (guesses.size() > 1) {
+      contents.fetch(guesses);
     }
   }
 

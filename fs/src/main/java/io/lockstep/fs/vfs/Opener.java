@@ -78,6 +78,10 @@ final class Opener {
     return file;
   }
 
+  FilesAhead ahead() {
+    return ahead;
+  }
+
   /** See {@link Files#inherit}. */
   OpenFile inherit(long inode, long set, OpenMode mode) throws Outcome {
     if (SnapshotTree.contains(inode)) {

@@ -45,6 +45,7 @@ import io.lockstep.wire.message.SetEpoch;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -296,7 +297,18 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   /** Fetches the bytes of these open files. See {@link WholeFiles#fetch}. */
   public void fetch(List<Long> inodes) {
-    wholeFiles.fetch(inodes.stream().map(inode -> entries.get(inode).content.reads()).toList());
+    wholeFiles.fetch(
+        inodes.stream()
+            .map(entries::get)
+            .filter(Objects::nonNull)
+            .map(entry -> entry.content.reads())
+            .toList());
+  }
+
+  /** Internal. See {@link FileReads#fetchableBytes}. */
+  public int fetchableBytes(long inode) {
+    Entry entry = entries.get(inode);
+    return entry == null ? 0 : entry.content.reads().fetchableBytes();
   }
 
   private @Nullable FileWrites find(long inode) {

@@ -78,6 +78,11 @@ public final class FileReads {
     return total;
   }
 
+  /** Internal. How many bytes {@link WholeFiles} would fetch. */
+  public int fetchableBytes() {
+    return quick.fetchableBytes();
+  }
+
   ReadSource source() {
     return source;
   }

@@ -1,5 +1,6 @@
 package io.lockstep.replication.reads;
 
+import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.members.FileId;
@@ -115,6 +116,19 @@ final class QuickRead {
       ChunkCache.Chunk chunk = new ChunkCache.Chunk(held.lease(), version, bytes);
       source.writtenFiles().put(new ChunkCache.Key(identity, 0), chunk);
     }
+  }
+
+  /**
+   * The size of the file if it is small and leased, and only the members have its bytes; else 0.
+   */
+  int fetchableBytes() {
+    FileLease.ReadGrant held = source.lease().readable();
+    int sizeBytes = source.buffer().unbuffered(0, Limits.AHEAD_FILE_BYTES_MAX + 1);
+    if (held == null || sizeBytes < 0 || sizeBytes > Limits.AHEAD_FILE_BYTES_MAX) {
+      return 0;
+    }
+    ChunkCache.Chunk whole = source.writtenFiles().get(new ChunkCache.Key(identity, 0));
+    return isCurrent(whole, held, source.buffer().bytesVersion()) ? 0 : sizeBytes;
   }
 
   /** The bytes of the range, from their chunk or from a member; or null. */

@@ -85,6 +85,27 @@ class FetchAheadTest extends ReadersCase {
   }
 
   @Test
+  void treeThatTheReaderHasMadeCostsFewMessages() {
+    start();
+    long top = on(reader, () -> BehindCase.makeDelegated(reader, "top"));
+    long own =
+        on(reader, () -> reader.vfs().makeDirectory(ROOT, top, BehindCase.name("own"), 0755))
+            .getInode();
+    // A mount does not cache such large files when it writes them.
+    String text = "x".repeat(70_000);
+    for (int f = 0; f < 30; f++) {
+      write(reader, own, "f" + f, text);
+    }
+    pass(0.5);
+    sent.clear();
+    assertThat(on(reader, () -> walk(own)))
+        .hasSize(30)
+        .allMatch(seen -> seen.startsWith("70000 xxx"));
+    assertThat(sent).doesNotContainKey(BodyCase.OPEN_AHEAD);
+    assertThat(sent.values().stream().mapToInt(count -> count).sum()).as("%s", sent).isLessThan(15);
+  }
+
+  @Test
   void guessesLeaveAnOpenFileToItsWriter() {
     start();
     makeTree(3);
