@@ -151,7 +151,7 @@ public final class MountProcess {
                     this::session,
                     (address, push) -> onPush(push),
                     Fatal.INSTANCE,
-                    ClientLimits.DEFAULT.withThreads(1))));
+                    ClientLimits.DEFAULT.withThreads(eventLoops(secret)))));
     Agent agent = transport.newAgent(SystemClock.INSTANCE, INBOX_MAX);
     PeerDirectory peers = parts.peers(transport, agent);
     Threads threads = isPatient() ? Threads.REAL.patient() : Threads.REAL;
@@ -431,5 +431,16 @@ public final class MountProcess {
       Mount mounted = mount;
       return mounted == null ? CacheDropper.NONE : mounted;
     }
+  }
+
+  /**
+   * With cores to spare, three loops beside the agent's encrypt the copies of a write. Otherwise
+   * they would only add a wake-up to each answer.
+   */
+  private static int eventLoops(Credentials credentials) {
+    return credentials instanceof Credentials.Certificate
+            && Runtime.getRuntime().availableProcessors() > 2
+        ? 4
+        : 1;
   }
 }

@@ -4,6 +4,7 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.Clock;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
+import io.netty.channel.EventLoop;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import java.lang.ref.WeakReference;
 import java.util.List;
@@ -13,6 +14,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The connections of one process to servers, one per address. A connection is made when it is first
@@ -29,6 +31,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
 
   private final ClientContext context;
   private final MultiThreadIoEventLoopGroup loops;
+  private volatile @Nullable EventLoop agentLoop;
 
   /**
    * Weak, because addresses and daemons come and go. An event loop refers to each peer that has a
@@ -63,11 +66,24 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
         return peer;
       }
       peers.values().removeIf(each -> each.refersTo(null));
-      NettyPeer made = new NettyPeer(context, target, loops.next());
+      NettyPeer made = new NettyPeer(context, target, loopFor(target));
       if (peers.putIfAbsent(target, new WeakReference<>(made)) == null) {
         return made;
       }
     }
+  }
+
+  /**
+   * The masters share the agent's loop. Storage daemons get the other loops in turn, if there are
+   * any.
+   */
+  private EventLoop loopFor(PeerTarget target) {
+    EventLoop ofAgent = agentLoop;
+    if (ofAgent != null && target.daemon() == null) {
+      return ofAgent;
+    }
+    EventLoop next = loops.next();
+    return next.equals(ofAgent) ? loops.next() : next;
   }
 
   private List<NettyPeer> all() {
@@ -109,7 +125,8 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
    * requests and replies of that agent need no other thread.
    */
   public Agent newAgent(Clock clock, int inboxMax) {
-    return new LoopAgent(loops.next(), clock, inboxMax, context.options.failures());
+    agentLoop = loops.next();
+    return new LoopAgent(agentLoop, clock, inboxMax, context.options.failures());
   }
 
   /** The id of the cluster; 0 = not known yet. */

@@ -4,9 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.SystemClock;
+import io.netty.channel.EventLoop;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -63,5 +68,22 @@ class LoopAgentTest {
     assertThat(ended.execute(() -> done.add(1))).isFalse();
     ended.schedule(0, () -> done.add(2)).cancel();
     assertThat(done).isEmpty();
+  }
+
+  @Test
+  void mastersShareTheLoopOfTheAgentAndDaemonsHaveTheOthers() throws Exception {
+    Loopback loopback = new Loopback();
+    NettyPeers peers =
+        loopback.client(loopback.clientOptions().with(ClientLimits.DEFAULT.withThreads(4)));
+    CompletableFuture<Thread> agents = new CompletableFuture<>();
+    peers.newAgent(SystemClock.INSTANCE, 2).deliver(() -> agents.complete(Thread.currentThread()));
+    Set<EventLoop> ofDaemons = new HashSet<>();
+    for (int i = 1; i <= 6; i++) {
+      assertThat(((NettyPeer) peers.peer("127.0.0.1:" + i)).loop().inEventLoop(agents.get()))
+          .isTrue();
+      ofDaemons.add(((NettyPeer) peers.daemon("127.0.0.1:" + i, new UUID(0, i))).loop());
+    }
+    assertThat(ofDaemons).hasSize(3).noneMatch(loop -> loop.inEventLoop(agents.join()));
+    loopback.close();
   }
 }
