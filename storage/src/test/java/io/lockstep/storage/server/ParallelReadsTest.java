@@ -53,8 +53,8 @@ class ParallelReadsTest extends StorageCase {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       for (int round = 1; round <= 12 || cluster.readers(1).getTaskCount() < 12; round++) {
         assertThat(round).as("rounds without enough prefetches").isLessThan(100);
-        Token token = new Token(5, 2 * round);
-        Token next = new Token(5, 2 * round + 1);
+        Token token = new Token(5, 2L * round);
+        Token next = new Token(5, 2L * round + 1);
         cluster.writeAll(FILE, token, 1, 0, filled(round, SIZE));
         cluster.clearAll(FILE, token, 1);
         SharedBlocksTest.copy(cluster, FILE, FILE + round, next);
