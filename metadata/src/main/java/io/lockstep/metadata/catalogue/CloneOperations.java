@@ -84,6 +84,9 @@ final class CloneOperations {
     if (origin.getOptions().hasSegmentBytes()) {
       made.getOptionsBuilder().setSegmentBytes(origin.getOptions().getSegmentBytes());
     }
+    if (origin.getOptions().hasDiskClass()) {
+      made.getOptionsBuilder().setDiskClass(origin.getOptions().getDiskClass());
+    }
     if (request.hasOptions()) {
       made.mergeOptions(request.getOptions());
     }

@@ -56,6 +56,10 @@ public final class PlacementOperations {
       RareBranch.DRAIN_CANCELLED.reach();
       Catalogue.put(state, daemon.toBuilder().clearRetirement().build());
     }
+    if (change.hasDiskClass()) {
+      DaemonRecord current = catalogue.daemon(Convert.uuid(change.getDaemon()));
+      Catalogue.put(state, current.toBuilder().setAssignedClass(change.getDiskClass()).build());
+    }
     if (change.hasZone()) {
       onMachineOf(catalogue, daemon)
           .forEach(
@@ -71,6 +75,9 @@ public final class PlacementOperations {
     DaemonRecord.Builder record = announced.toBuilder().clearMemory();
     if (former != null && former.hasRetirement()) {
       record.setRetirement(former.getRetirement());
+    }
+    if (former != null && former.hasAssignedClass()) {
+      record.setAssignedClass(former.getAssignedClass());
     }
     onMachineOf(catalogue, announced)
         .filter(DaemonRecord::hasAssignedZone)

@@ -43,6 +43,7 @@ public class PlacementRules {
    * @param machine two members of a set are never on one machine; empty = a machine of its own
    * @param zone the members of a set are spread over the zones; empty = a zone of its own
    * @param retirement null if the daemon stays
+   * @param diskClass empty = none
    */
   public record Place(
       UUID daemon,
@@ -52,7 +53,21 @@ public class PlacementRules {
       long freeBytes,
       String machine,
       String zone,
-      @Nullable Retired retirement) {
+      @Nullable Retired retirement,
+      String diskClass) {
+    /** In no class. */
+    public Place(
+        UUID daemon,
+        String name,
+        long incarnation,
+        boolean heard,
+        long freeBytes,
+        String machine,
+        String zone,
+        @Nullable Retired retirement) {
+      this(daemon, name, incarnation, heard, freeBytes, machine, zone, retirement, "");
+    }
+
     /** In no zone. */
     public Place(
         UUID daemon,
@@ -71,7 +86,8 @@ public class PlacementRules {
 
     /** The same daemon under this order. */
     public Place with(Retired order) {
-      return new Place(daemon, name, incarnation, heard, freeBytes, machine, zone, order);
+      return new Place(
+          daemon, name, incarnation, heard, freeBytes, machine, zone, order, diskClass);
     }
 
     /** Equal for the daemons of one machine. */
@@ -146,6 +162,11 @@ public class PlacementRules {
   public static final Step.Keep NO_ROOM =
       new Step.Keep(
           "no storage daemon on another machine has room for it, so add a disk: lockstep storage add DIR");
+
+  /** {@link #NO_ROOM} for a replica that must stay in this class. */
+  public static Step.Keep noRoomIn(String diskClass) {
+    return diskClass.isEmpty() ? NO_ROOM : new Step.Keep(NO_ROOM.waitsFor() + ":" + diskClass);
+  }
 
   /**
    * The next step if only retiring daemons are replaced, and no other set needs room.

@@ -6,7 +6,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
@@ -44,10 +46,24 @@ public final class DiskPool {
 
   private final Map<UUID, Disk> disks;
   private final List<Disk> usable;
+  private final Set<UUID> inClass;
 
   public DiskPool(List<Disk> all) {
+    this(all, daemon -> true);
+  }
+
+  /**
+   * As the volumes of one class see it, which may use the disks of the {@code admitted} daemons.
+   */
+  public DiskPool(List<Disk> all, Predicate<UUID> admitted) {
+    this.inClass = all.stream().map(Disk::daemon).filter(admitted).collect(Collectors.toSet());
     this.disks = all.stream().collect(Collectors.toMap(Disk::daemon, disk -> disk));
-    this.usable = all.stream().filter(disk -> disk.heard() && disk.stays()).toList();
+    this.usable =
+        all.stream().filter(disk -> disk.heard() && disk.stays() && isInClass(disk)).toList();
+  }
+
+  boolean isInClass(Disk disk) {
+    return inClass.contains(disk.daemon());
   }
 
   /** The disks that can get new replicas. */

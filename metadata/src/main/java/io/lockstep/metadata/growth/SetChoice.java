@@ -54,6 +54,8 @@ public final class SetChoice {
     ROOMY,
     /** It takes writes, but other disks have much more room. */
     CROWDED,
+    /** It takes writes, but has a replica outside the volume's class. */
+    MISPLACED,
     /** It takes no writes, but its disks are heard and have room, so it soon will. */
     RETURNING,
     /** Writes wait until its members are back. */
@@ -213,6 +215,8 @@ public final class SetChoice {
     } else if (!config.open() || inStep < config.minReplicas()) {
       boolean returns = roomy && !set.stuck() && heard(disks) == config.members().size();
       grade = returns ? Grade.RETURNING : Grade.AWAY;
+    } else if (!disks.stream().allMatch(pool::isInClass)) {
+      grade = Grade.MISPLACED;
     } else {
       grade = roomy ? Grade.ROOMY : Grade.CROWDED;
     }

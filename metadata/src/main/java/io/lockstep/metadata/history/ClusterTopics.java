@@ -10,7 +10,7 @@ public final class ClusterTopics {
   public static RecordEvents describe(Survey survey, Chronicle.Round round) {
     new ProcessTopics(survey, round).describe();
     new ReplicaTopics(survey, round).describe();
-    survey.volumes().forEach(volume -> new VolumeTopics(volume, round).describe());
+    survey.volumes().forEach(volume -> new VolumeTopics(volume, round).describe(survey.daemons()));
     return round.end();
   }
 }

@@ -4,15 +4,24 @@ import static io.lockstep.metadata.catalogue.EventTable.notice;
 import static io.lockstep.metadata.catalogue.EventTable.warning;
 
 import io.lockstep.core.ByteCounts;
+import io.lockstep.core.DiskClass;
+import io.lockstep.core.Member;
 import io.lockstep.metadata.catalogue.BackupOperations;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.BackupRow;
+import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.VolumeOptions;
+import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.LongFunction;
+import java.util.stream.Collectors;
 
-/** What the history says about the quotas and backups of a volume. Confined to its caller. */
+/**
+ * What the history says about the quotas, class and backups of a volume. Confined to its caller.
+ */
 record VolumeTopics(Survey.Volume volume, Chronicle.Round round) {
-  void describe() {
+  void describe(List<DaemonRow> daemons) {
     VolumeOptions limits = volume.record().getOptions();
     describeQuota(
         "space",
@@ -22,6 +31,29 @@ record VolumeTopics(Survey.Volume volume, Chronicle.Round round) {
         ByteCounts::text);
     describeQuota("file", volume.charged().files(), limits.getFilesMax(), 1, Long::toString);
     volume.record().getBackupsList().forEach(this::describeBackup);
+    if (limits.hasDiskClass()) {
+      describeClass(limits.getDiskClass(), daemons);
+    }
+  }
+
+  private void describeClass(String diskClass, List<DaemonRow> daemons) {
+    Set<UUID> others =
+        daemons.stream()
+            .filter(row -> !DiskClass.admits(diskClass, row.getDiskClass()))
+            .map(row -> Convert.uuid(row.getDaemon()))
+            .collect(Collectors.toSet());
+    boolean outside =
+        volume.sets().stream()
+            .flatMap(set -> set.members().stream())
+            .map(Member::daemon)
+            .anyMatch(others::contains);
+    String name = volume.record().getName();
+    round.condition(
+        key("class"),
+        outside ? 1 : 0,
+        warning(
+            "outside-class", name, "volume " + name + " has replicas outside class " + diskClass),
+        notice("inside-class", name, "volume " + name + " has no replicas outside its class"));
   }
 
   private String key(String topic) {

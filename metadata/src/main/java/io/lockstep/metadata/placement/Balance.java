@@ -11,10 +11,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Plans the moves that spread the replicas of each set over the zones. Then it plans those that
- * even out the disks: from the fullest to the emptiest, while two differ by more than 10 points.
- * Each move narrows the gap between its two disks, so none is undone by the next. Confined to one
- * round of decisions.
+ * Plans the moves that bring the replicas of each set into its class, and spread them over the
+ * zones. Then it plans those that even out the disks: from the fullest to the emptiest, while two
+ * differ by more than 10 points. Each move narrows the gap between its two disks, so none is undone
+ * by the next. Confined to one round of decisions.
  */
 final class Balance {
   private static final double GAP = 0.10;
@@ -23,6 +23,9 @@ final class Balance {
   private static final double NEARLY_FULL = 0.90;
 
   private static final double NEARLY_FULL_GAP = 0.03;
+
+  /** A replica that filled its class to the brim would drop out, and be rebuilt outside again. */
+  private static final double CLASS_FILL_MAX = 0.95;
 
   /** A move may reverse a gap, if at most half of it is left. */
   private static final double OVERSHOOT = 1.5;
@@ -47,6 +50,11 @@ final class Balance {
         new ArrayList<>(layout.disks().stream().filter(d -> d.place().takesReplicas()).toList());
     List<Disk> targets = new ArrayList<>(sources.stream().filter(d -> !d.suspect()).toList());
     List<Move> moves = new ArrayList<>();
+    for (PlacedSet set : layout.sets()) {
+      if (!set.diskClass().isEmpty() && movable.contains(set.id())) {
+        intoClass(set, targets).ifPresent(move -> moves.add(counted(move)));
+      }
+    }
     List<Disk> zoned = targets.stream().filter(disk -> !disk.place().zone().isEmpty()).toList();
     for (PlacedSet set : layout.sets()) {
       if (!zoned.isEmpty() && movable.contains(set.id())) {
@@ -75,6 +83,30 @@ final class Balance {
     return move;
   }
 
+  /** The best move of a replica that is outside its class. It may stay on its machine. */
+  private Optional<Move> intoClass(PlacedSet set, List<Disk> targets) {
+    List<Move> possible = new ArrayList<>();
+    for (Place place : layout.places(set)) {
+      if (!set.belongsOn(place)) {
+        Disk from = layout.disk(place.daemon());
+        List<Place> others = others(set, from);
+        targets.stream()
+            .filter(to -> layout.mayJoin(to, set, others))
+            .filter(to -> layout.fillWith(to, set) < CLASS_FILL_MAX)
+            .forEach(to -> possible.add(new Move(set, from, to)));
+      }
+    }
+    return possible.stream()
+        .min(
+            Comparator.comparingLong(
+                    (Move move) -> move.to().place().inItsZone(others(set, move.from())))
+                .thenComparingDouble(move -> layout.fillWith(move.to(), set)));
+  }
+
+  private List<Place> others(PlacedSet set, Disk from) {
+    return layout.places(set).stream().filter(place -> !place.equals(from.place())).toList();
+  }
+
   /** A move out of the zone with the most replicas of the set. Its files must be able to grow. */
   private Optional<Move> spread(PlacedSet set, List<Disk> targets) {
     List<Place> all = layout.places(set);
@@ -85,7 +117,7 @@ final class Balance {
                 Comparator.comparingLong((Disk disk) -> disk.place().inItsZone(all))
                     .thenComparingDouble(layout::fill))
             .orElseThrow();
-    List<Place> others = all.stream().filter(place -> !place.equals(from.place())).toList();
+    List<Place> others = others(set, from);
     long sharing = from.place().inItsZone(others);
     if (sharing == 0) {
       return Optional.empty();
@@ -111,6 +143,7 @@ final class Balance {
       for (PlacedSet set : layout.setsOn(from)) {
         if (layout.bytes(set) > (largest == null ? 0 : layout.bytes(largest))
             && movable.contains(set.id())
+            && set.belongsOn(to.place())
             && narrows(gap, layout.bytes(set), from, to)
             && staysSpread(set, from, to)) {
           largest = set;
@@ -130,8 +163,7 @@ final class Balance {
   }
 
   private boolean staysSpread(PlacedSet set, Disk from, Disk to) {
-    List<Place> others = new ArrayList<>(layout.places(set));
-    others.remove(from.place());
+    List<Place> others = others(set, from);
     return layout.mayJoin(to, set, others)
         && to.place().inItsZone(others) <= from.place().inItsZone(others);
   }

@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -125,6 +126,10 @@ public final class Layout {
 
   /** Whether the disk may get a replica of the set, beside those on {@code taken}. */
   boolean mayJoin(Disk disk, PlacedSet set, List<Place> taken) {
+    return set.belongsOn(disk.place()) && canHold(disk, set, taken);
+  }
+
+  private boolean canHold(Disk disk, PlacedSet set, List<Place> taken) {
     return disk.place().takesReplicas()
         && roomBytes(disk) > bytes(set)
         && set.config().memberOn(disk.daemon()) == null
@@ -138,13 +143,22 @@ public final class Layout {
 
   /** The best disk for one more replica of the set, beside those on {@code taken}. */
   Optional<Disk> target(PlacedSet set, List<Place> taken, Predicate<UUID> idle) {
-    return disks().stream()
-        .filter(disk -> mayJoin(disk, set, taken))
-        .min(
-            Comparator.comparing(Disk::suspect)
-                .thenComparingLong(disk -> disk.place().inItsZone(taken))
-                .thenComparing(disk -> !idle.test(disk.daemon()))
-                .thenComparingDouble(disk -> fillWith(disk, set)));
+    return best(disks().stream().filter(disk -> mayJoin(disk, set, taken)), set, taken, idle);
+  }
+
+  /** The same for a repair, which borrows another class if its own has no sound disk (P23). */
+  Optional<Disk> repairTarget(PlacedSet set, List<Place> taken, Predicate<UUID> idle) {
+    return best(disks().stream().filter(disk -> canHold(disk, set, taken)), set, taken, idle);
+  }
+
+  private Optional<Disk> best(
+      Stream<Disk> candidates, PlacedSet set, List<Place> taken, Predicate<UUID> idle) {
+    return candidates.min(
+        Comparator.comparing(Disk::suspect)
+            .thenComparing(disk -> !set.belongsOn(disk.place()))
+            .thenComparingLong(disk -> disk.place().inItsZone(taken))
+            .thenComparing(disk -> !idle.test(disk.daemon()))
+            .thenComparingDouble(disk -> fillWith(disk, set)));
   }
 
   void onComing(UUID daemon, long bytes) {

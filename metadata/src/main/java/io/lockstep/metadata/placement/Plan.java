@@ -17,7 +17,8 @@ public record Plan(List<Change> changes, String heldBecause, int queuedMoves, lo
    * The next step of one set. Immutable.
    *
    * @param leaving the daemons whose members are being replaced
-   * @param balancing the only purpose is to even out the disks or the zones
+   * @param balancing the only purpose is to even out the disks or the zones, or to reach the
+   *     volume's class
    */
   public record Change(PlacedSet set, Step step, List<UUID> leaving, boolean balancing) {}
 }

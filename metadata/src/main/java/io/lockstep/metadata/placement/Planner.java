@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -151,13 +152,17 @@ public final class Planner {
       }
     }
 
-    /** A move is given up if its target is full, or if the set needs a repair. */
+    /**
+     * A move is given up if its target is full or has the wrong class by now, or if the set needs a
+     * repair.
+     */
     private boolean goesOn(PlacedSet set, Route route) {
       Disk to = layout.disk(route.to());
       return set.config().memberOn(route.from()) != null
           && (set.config().memberOn(route.to()) != null || isJoining(set))
           && to != null
           && to.place().freeBytes() > 0
+          && set.belongsOn(to.place())
           && overdue(set).isEmpty()
           && retiring(set).isEmpty();
     }
@@ -200,8 +205,7 @@ public final class Planner {
     private Step next(PlacedSet set, Set<UUID> leaving, Set<UUID> lost) {
       Step step =
           rules.next(set.config(), set.replicas(), layout.places(), leaving, lost, new Choice(set));
-      if (step instanceof Step.Join named
-          && layout.roomBytes(layout.disk(named.place().daemon())) <= layout.bytes(set)) {
+      if (step instanceof Step.Join named && !fits(set, named.place())) {
         // A successor that an operator has named takes only what fits.
         step =
             target(
@@ -228,6 +232,25 @@ public final class Planner {
       return step;
     }
 
+    private boolean fits(PlacedSet set, Place place) {
+      return layout.roomBytes(layout.disk(place.daemon())) > layout.bytes(set)
+          && (set.belongsOn(place) || lacksCopy(set));
+    }
+
+    /** Whether too few machines have a replica that works, or is expected back. */
+    private boolean lacksCopy(PlacedSet set) {
+      Set<UUID> failed = new HashSet<>(retiring(set));
+      layout.sources(set).forEach(member -> failed.remove(member.daemon()));
+      failed.addAll(overdue(set));
+      long machines =
+          layout.places(set).stream()
+              .filter(place -> !failed.contains(place.daemon()))
+              .map(Place::host)
+              .distinct()
+              .count();
+      return machines < set.replicas();
+    }
+
     /** Chooses among the disks for one set. */
     private final class Choice implements PlacementRules.Joiner {
       private final PlacedSet set;
@@ -247,6 +270,7 @@ public final class Planner {
             place -> layout.disk(place.daemon()),
             Comparator.comparing((Disk disk) -> disk.replica(set.id()).incomplete())
                 .thenComparing(Disk::suspect)
+                .thenComparing(disk -> !set.belongsOn(disk.place()))
                 .thenComparingDouble(layout::fill));
       }
     }
@@ -287,10 +311,13 @@ public final class Planner {
         RareBranch.MOVE_HAS_NO_SOURCE.reach();
         return new Step.Keep("none of its replicas in step answers");
       }
-      return layout
-          .target(set, taken, slots::mayReceive)
+      Optional<Disk> target =
+          lacksCopy(set)
+              ? layout.repairTarget(set, taken, slots::mayReceive)
+              : layout.target(set, taken, slots::mayReceive);
+      return target
           .<Step>map(disk -> new Step.Join(disk.place()))
-          .orElse(PlacementRules.NO_ROOM);
+          .orElse(PlacementRules.noRoomIn(set.diskClass()));
     }
 
     private boolean tryBegin(PlacedSet set, UUID target) {

@@ -22,16 +22,25 @@ public record Shortage(int replicas, long bytes, boolean needsMachine) {
    * @param ordered the sets that the order is about; the others get their room first
    */
   public static Shortage of(Layout layout, Predicate<PlacedSet> ordered) {
-    layout.sets().stream().filter(ordered.negate()).forEach(set -> place(layout, set));
+    return forecast(layout, ordered, /* intoClass= */ false);
+  }
+
+  /** The same if all replicas that are outside their classes have to move, too. */
+  public static Shortage inClasses(Layout layout, Predicate<PlacedSet> ordered) {
+    return forecast(layout, ordered, /* intoClass= */ true);
+  }
+
+  private static Shortage forecast(Layout layout, Predicate<PlacedSet> ordered, boolean intoClass) {
+    layout.sets().stream().filter(ordered.negate()).forEach(set -> place(layout, set, intoClass));
     return layout.sets().stream()
         .filter(ordered)
-        .map(set -> place(layout, set))
+        .map(set -> place(layout, set, intoClass))
         .reduce(NONE, Shortage::plus);
   }
 
-  private static Shortage place(Layout layout, PlacedSet set) {
+  private static Shortage place(Layout layout, PlacedSet set, boolean intoClass) {
     List<Place> taken = new ArrayList<>(layout.places(set));
-    taken.removeIf(place -> place.retirement() != null);
+    taken.removeIf(place -> place.retirement() != null || (intoClass && !set.belongsOn(place)));
     while (taken.size() < set.replicas()) {
       Optional<Disk> target = layout.target(set, taken, daemon -> true);
       if (target.isEmpty()) {
@@ -39,6 +48,7 @@ public record Shortage(int replicas, long bytes, boolean needsMachine) {
         long machines =
             layout.places().values().stream()
                 .filter(place -> place.takesReplicas() && place.isApartFrom(taken))
+                .filter(set::belongsOn)
                 .map(Place::host)
                 .distinct()
                 .count();

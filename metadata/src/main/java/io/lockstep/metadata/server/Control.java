@@ -11,6 +11,7 @@ import io.lockstep.metadata.server.snapshots.SnapshotScheduler;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.RenewSession;
@@ -70,7 +71,7 @@ final class Control {
         StatFilesystem asked = request.getStatFilesystem();
         then.accept(
             asked.getReplicas() > 0
-                ? lead.status.roomFor(asked.getReplicas())
+                ? lead.status.roomFor(asked.getReplicas(), asked.getDiskClass())
                 : quotas.limit(asked.getVolume(), lead.status.statFilesystem(asked.getVolume())));
       }
       case GET_QUOTA_ROOM -> then.accept(quotas.room(request.getSession()));
@@ -100,8 +101,7 @@ final class Control {
       case REVERT_SNAPSHOT ->
           context.log(
               LogOperation.newBuilder().setRevertSnapshot(request.getRevertSnapshot()), then);
-      case CLONE_SNAPSHOT ->
-          context.log(LogOperation.newBuilder().setCloneSnapshot(request.getCloneSnapshot()), then);
+      case CLONE_SNAPSHOT -> beginClone(request.getCloneSnapshot(), then);
       case LIST_EVENTS -> then.accept(Historian.list(context, request.getListEvents()));
       case NOTE_ACTION -> then.accept(Replies.OK); // The ChangeRecorder does the rest.
       case LIST_VOLUMES ->
@@ -135,7 +135,22 @@ final class Control {
     }
   }
 
+  /** A clone begins on the disks of its origin, so a class of its own only has to exist. */
+  private void beginClone(CloneSnapshot clone, Consumer<Reply> then) {
+    Reply checked = lead.placement.checkClass(clone.getOptions().getDiskClass(), 0);
+    if (Replies.isOk(checked)) {
+      context.log(LogOperation.newBuilder().setCloneSnapshot(clone), then);
+    } else {
+      then.accept(checked);
+    }
+  }
+
   private void configure(ConfigureVolume change, Consumer<Reply> then) {
+    Reply checked = lead.placement.checkClass(change);
+    if (!Replies.isOk(checked)) {
+      then.accept(checked);
+      return;
+    }
     logFromSecondLevel(
         LogOperation.newBuilder().setConfigureVolume(change),
         reply -> {

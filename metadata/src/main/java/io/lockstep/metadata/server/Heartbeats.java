@@ -105,7 +105,8 @@ final class Heartbeats {
             .setVersion(said.getVersion())
             .setMachine(said.getMachine())
             .setName(daemons.uniqueName(id, said.getName()))
-            .setZone(context.level() < FeatureLevel.THIRD ? "" : said.getZone());
+            .setZone(context.level() < FeatureLevel.THIRD ? "" : said.getZone())
+            .setDiskClass(context.level() < FeatureLevel.FOURTH ? "" : said.getDiskClass());
     if (said.hasMemory() && context.level() >= FeatureLevel.FOURTH) {
       record.setMemory(said.getMemory()).addAllOrderlyRuns(said.getOrderlyRunsList());
     }

@@ -88,6 +88,7 @@ final class MasterRequests {
         || request.getOpenSession().getTenure() != 0
         || request.getApplyChanges().getChangesList().stream()
             .anyMatch(ApplyChanges.Change::hasCaughtUp)
+        || namesClass(request)
         || needsLargerLayouts(request)) {
       return FeatureLevel.FOURTH;
     }
@@ -108,6 +109,13 @@ final class MasterRequests {
                 request.getCreateVolume().getOptions(), request.getConfigureVolume().getOptions())
             .anyMatch(
                 options -> options.hasOwner() || options.hasSource() || options.hasSegmentBytes());
+  }
+
+  private static boolean namesClass(Request request) {
+    return request.getConfigureDaemon().hasDiskClass()
+        || request.getCreateVolume().getOptions().hasDiskClass()
+        || request.getConfigureVolume().getOptions().hasDiskClass()
+        || request.getCloneSnapshot().getOptions().hasDiskClass();
   }
 
   /** Whether it would bring a cut, or a file beyond the size of one piece, into the log (P19). */

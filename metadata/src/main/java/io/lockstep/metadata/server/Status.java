@@ -143,10 +143,12 @@ final class Status {
   }
 
   /** How much a new volume could store. */
-  Reply roomFor(int replicas) {
+  Reply roomFor(int replicas, String diskClass) {
     return Reply.newBuilder()
         .setStatFilesystem(
-            StatFilesystemReply.newBuilder().setAvailableBytes(growth.freeBytesFor(replicas)))
+            StatFilesystemReply.newBuilder()
+                .setAvailableBytes(growth.freeBytesFor(replicas, diskClass))
+                .setDiskClass(diskClass))
         .build();
   }
 

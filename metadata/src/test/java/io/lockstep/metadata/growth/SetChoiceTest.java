@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -23,6 +24,19 @@ class SetChoiceTest {
   private final List<SetChoice.Filled> sets = new ArrayList<>();
 
   private IntFunction<String> zones = disk -> "";
+  private Predicate<UUID> inClass = daemon -> true;
+
+  @Test
+  void setOutsideTheClassGetsASuccessorAndThenNoNewFiles() {
+    long[] four = {200, 200, 200, 100};
+    inClass = daemon -> !daemon.equals(id(0));
+    SetConfig outside = add(0, 0, 1, 2);
+    assertThat(with(four).offers()).containsExactly(outside);
+    assertThat(with(four).wanted(1)).containsOnly(id(1), id(2), id(3));
+    SetConfig inside = add(0, 1, 2, 3);
+    assertThat(with(four).offers()).containsExactly(inside);
+    assertThat(with(four).wanted(2)).isEmpty();
+  }
 
   @Test
   void idleDisksGetNoSetThatWouldShareAZone() {
@@ -117,7 +131,7 @@ class SetChoiceTest {
               new Space(200 * GIB, 200 * GIB - free, free, 1 << 20),
               zones.apply(i)));
     }
-    return new SetChoice(new DiskPool(disks), 3, sets, 1000);
+    return new SetChoice(new DiskPool(disks, inClass), 3, sets, 1000);
   }
 
   private static UUID id(int daemon) {

@@ -37,6 +37,7 @@ final class ModelCluster {
     final long size;
     final Map<Long, Long> replicas = new HashMap<>();
     String zone = "";
+    String diskClass = "";
     boolean heard = true;
     boolean lost;
     boolean suspect;
@@ -75,6 +76,7 @@ final class ModelCluster {
   /** Replicas of each set. */
   int wanted = 3;
 
+  String wantedClass = "";
   boolean paused;
   boolean pinned;
   long copiedBytes;
@@ -229,7 +231,9 @@ final class ModelCluster {
     List<PlacedSet> placed = new ArrayList<>();
     sets.forEach(
         (set, members) ->
-            placed.add(new PlacedSet(new SetConfig(set, 1, 2, true, members), wanted, pinned)));
+            placed.add(
+                new PlacedSet(
+                    new SetConfig(set, 1, 2, true, members), wanted, pinned, wantedClass)));
     return new Layout(nodes.stream().map(ModelCluster::disk).toList(), placed);
   }
 
@@ -250,7 +254,8 @@ final class ModelCluster {
             node.size - used,
             node.machine,
             node.zone,
-            node.retired);
+            node.retired,
+            node.diskClass);
     return new Disk(place, used, node.suspect, replicas, node.failed);
   }
 }

@@ -1,5 +1,6 @@
 package io.lockstep.storage.server;
 
+import io.lockstep.wire.message.DiskMedium;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
@@ -24,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * @param verifyNs time between runs of the background verify
  * @param upkeep scrub and quarantine
  * @param zone the failure domain, for placement; may be empty
+ * @param diskClass for placement; may be empty
+ * @param medium shown to people
  */
 public record StorageDaemonOptions(
     Path directory,
@@ -39,7 +42,9 @@ public record StorageDaemonOptions(
     long callTimeoutNs,
     long verifyNs,
     Upkeep upkeep,
-    String zone) {
+    String zone,
+    String diskClass,
+    DiskMedium medium) {
   public static final long VERIFY_NS = TimeUnit.SECONDS.toNanos(30);
 
   public StorageDaemonOptions {
@@ -47,6 +52,41 @@ public record StorageDaemonOptions(
     if (masters.isEmpty()) {
       throw new IllegalArgumentException("a storage daemon needs the address of a master");
     }
+  }
+
+  /** In no class. */
+  public StorageDaemonOptions(
+      Path directory,
+      List<String> masters,
+      long cluster,
+      @Nullable UUID daemon,
+      String name,
+      String machine,
+      String version,
+      long reserveBytes,
+      int openFilesMax,
+      long heartbeatNs,
+      long callTimeoutNs,
+      long verifyNs,
+      Upkeep upkeep,
+      String zone) {
+    this(
+        directory,
+        masters,
+        cluster,
+        daemon,
+        name,
+        machine,
+        version,
+        reserveBytes,
+        openFilesMax,
+        heartbeatNs,
+        callTimeoutNs,
+        verifyNs,
+        upkeep,
+        zone,
+        "",
+        DiskMedium.UNKNOWN_MEDIUM);
   }
 
   /** In no zone. */

@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
+import io.lockstep.core.DiskClass;
 import io.lockstep.core.Member;
 import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.catalogue.PlacementRules;
@@ -9,6 +10,7 @@ import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DiskInodes;
+import io.lockstep.wire.message.DiskMedium;
 import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.ReplicaRow;
@@ -22,6 +24,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -51,6 +54,8 @@ public final class Daemons {
     private long failingSinceNs;
     private String unreachable = "";
     private String zone;
+    private String diskClass;
+    private int medium = DiskMedium.UNKNOWN_MEDIUM_VALUE;
     private String directory = "";
 
     private long clockAheadMs;
@@ -61,6 +66,7 @@ public final class Daemons {
       this.id = id;
       this.record = record;
       this.zone = record.getZone();
+      this.diskClass = record.getDiskClass();
     }
 
     UUID id() {
@@ -120,6 +126,10 @@ public final class Daemons {
 
     private String zone() {
       return record.hasAssignedZone() ? record.getAssignedZone() : zone;
+    }
+
+    private String diskClass() {
+      return record.hasAssignedClass() ? record.getAssignedClass() : diskClass;
     }
 
     /** What the daemon last reported about its replica of a set, or null. */
@@ -283,7 +293,13 @@ public final class Daemons {
         daemon.record.hasRetirement()
             ? new PlacementRules.Retired(
                 named ? Convert.uuid(order.getSuccessor()) : null, order.getGone())
-            : null);
+            : null,
+        daemon.diskClass());
+  }
+
+  /** Tells of a known daemon whether a volume of this class belongs on its disk. */
+  Predicate<UUID> inClass(String diskClass) {
+    return id -> DiskClass.admits(diskClass, daemons.get(id).diskClass());
   }
 
   /** The silent daemons that an operator has called lost for good. */
@@ -306,6 +322,7 @@ public final class Daemons {
       daemon.unreachable = "";
       daemon.diskError = "";
       daemon.zone = said.getZone();
+      daemon.diskClass = said.getDiskClass();
       hear(daemon, said.getReplicasList(), nowNs);
       daemon.capacityBytes = said.getCapacityBytes();
       daemon.freeBytes = said.getFreeBytes();
@@ -348,6 +365,8 @@ public final class Daemons {
     daemon.usedBytes = said.getUsedBytes();
     daemon.inodes = said.getInodes();
     daemon.zone = said.getZone();
+    daemon.diskClass = said.getDiskClass();
+    daemon.medium = said.getMediumValue();
     daemon.directory = said.getDirectory();
     if (!said.getDiskError().isEmpty()) {
       daemon.diskError = said.getDiskError();
@@ -485,6 +504,8 @@ public final class Daemons {
                     .setVersion(each.record.getVersion())
                     .setMachine(each.record.getMachine())
                     .setZone(each.zone())
+                    .setDiskClass(each.diskClass())
+                    .setMediumValue(each.medium)
                     .setRetiring(each.record.hasRetirement())
                     .setDirectory(each.directory)
                     .setGivenUp(isGivenUp(each, nowNs))

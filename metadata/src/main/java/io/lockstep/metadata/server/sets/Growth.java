@@ -103,7 +103,7 @@ public final class Growth {
     promised.onTick(
         set -> board.config(set) == null ? 0 : heldBytes(board.config(set)), ports.nowNs());
     awaitingSetNs.keySet().retainAll(mounts.keySet());
-    DiskPool pool = pool();
+    Map<String, DiskPool> pools = new HashMap<>();
     Map<Long, List<SetConfig>> offers = new HashMap<>();
     withRoom.clear();
     for (VolumeRecord volume : volumes) {
@@ -111,6 +111,7 @@ public final class Growth {
       if (sets.isEmpty()) {
         continue;
       }
+      DiskPool pool = pools.computeIfAbsent(volume.getOptions().getDiskClass(), this::pool);
       SetChoice choice =
           new SetChoice(pool, volume.getReplicas(), sets, keeping.rules().targetObjects());
       offers.put(volume.getVolume(), choice.offers());
@@ -149,7 +150,7 @@ public final class Growth {
       long bytes = promised.open(set.set(), heldBytes(set));
       set.members().forEach(member -> coming.merge(member.daemon(), bytes, Long::sum));
     }
-    DiskPool pool = pool();
+    DiskPool pool = pool(volume.getOptions().getDiskClass());
     SetChoice choice =
         new SetChoice(
             pool,
@@ -192,17 +193,20 @@ public final class Growth {
 
   /** The space of all disks that the volume can use. */
   public DiskPool.Space space(VolumeRecord volume) {
-    DiskPool pool = pool();
+    String diskClass = volume.getOptions().getDiskClass();
+    DiskPool pool = pool(diskClass);
     List<DiskPool.Disk> disks = pool.usable();
-    if (!mayGrow() || disks.size() <= volume.getReplicas()) {
+    // The members of a volume with a class may be on other disks, whose room does not count.
+    boolean few = diskClass.isEmpty() ? disks.size() <= volume.getReplicas() : disks.isEmpty();
+    if (!mayGrow() || few) {
       disks = configs(volume).flatMap(set -> pool.of(set.readers()).stream()).distinct().toList();
     }
     return DiskPool.space(disks, volume.getReplicas());
   }
 
   /** How much a new volume could store. */
-  public long freeBytesFor(int replicas) {
-    List<DiskPool.Disk> disks = pool().usable();
+  public long freeBytesFor(int replicas, String diskClass) {
+    List<DiskPool.Disk> disks = pool(diskClass).usable();
     return disks.size() < replicas ? 0 : DiskPool.space(disks, replicas).freeBytes();
   }
 
@@ -259,12 +263,13 @@ public final class Growth {
         nowNs - sinceNs > ports.times().operationNs());
   }
 
-  private DiskPool pool() {
+  private DiskPool pool(String diskClass) {
     return new DiskPool(
         daemons.places(ports.nowNs()).values().stream()
             .map(this::disk)
             .filter(disk -> disk.space().totalBytes() > 0)
-            .toList());
+            .toList(),
+        daemons.inClass(diskClass));
   }
 
   private DiskPool.Disk disk(PlacementRules.Place place) {

@@ -39,7 +39,11 @@ record LoggedSet(SetRecord record, VolumeRecord volume, PlacedSet placed) {
         // A restored set may need more members for a write than the backup gives its volume.
         int replicas = Math.max(volume.getReplicas(), set.getConfig().getMinReplicas());
         PlacedSet placed =
-            new PlacedSet(Catalogue.config(set), replicas, pinned.contains(set.getVolume()));
+            new PlacedSet(
+                Catalogue.config(set),
+                replicas,
+                pinned.contains(set.getVolume()),
+                volume.getOptions().getDiskClass());
         all.put(placed.id(), new LoggedSet(set, volume, placed));
       }
     }

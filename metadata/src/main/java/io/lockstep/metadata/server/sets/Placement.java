@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.sets;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.DiskClass;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
@@ -19,6 +20,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.ConfigureDaemon;
+import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.ForgetDaemon;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
@@ -211,7 +213,8 @@ public final class Placement {
     List<LoggedSet> held = inUse().values().stream().filter(set -> has(set, place)).toList();
     // A replica that the successor cannot take goes to another daemon.
     boolean useless =
-        successor != null && held.stream().allMatch(set -> misfit(set, successor, places) != null);
+        successor != null
+            && held.stream().allMatch(set -> misfit(set, place, successor, places) != null);
     for (LoggedSet placed : held) {
       SetConfig config = placed.config();
       String volume = "the replica of volume '" + placed.volume().getName() + "' on ";
@@ -230,7 +233,7 @@ public final class Placement {
             + " --force), then repeat this command";
       }
       if (useless) {
-        return volume + place.name() + misfit(placed, successor, places);
+        return volume + place.name() + misfit(placed, place, successor, places);
       }
       Step step = rules.next(config, placed.volume().getReplicas(), places, bytes(config));
       if (successor != null
@@ -244,7 +247,8 @@ public final class Placement {
   }
 
   /** Why the successor cannot take a replica of this set, or null if it can. */
-  private @Nullable String misfit(LoggedSet set, Place successor, Map<UUID, Place> places) {
+  private @Nullable String misfit(
+      LoggedSet set, Place old, Place successor, Map<UUID, Place> places) {
     SetConfig config = set.config();
     if (has(set, successor)) {
       boolean begun = config.members().size() > set.volume().getReplicas();
@@ -256,6 +260,12 @@ public final class Placement {
             .toList();
     if (!successor.isApartFrom(others)) {
       return " cannot go to " + successor.name() + ", whose machine has one";
+    }
+    if (old.heard() && !set.placed().belongsOn(successor)) {
+      return " cannot go to "
+          + successor.name()
+          + ", which lacks the class "
+          + set.placed().diskClass();
     }
     return successor.freeBytes() > bytes(config) ? null : " does not fit on " + successor.name();
   }
@@ -289,13 +299,33 @@ public final class Placement {
         then);
   }
 
-  /** Logs a zone, or that a daemon shall not retire after all. */
+  /** Logs a zone, a class, or that a daemon shall not retire after all. */
   public void configure(ConfigureDaemon change, Consumer<Reply> then) {
     if (ports.level() < FeatureLevel.THIRD) {
       then.accept(NEEDS_THIRD_LEVEL);
+    } else if (!change.getDiskClass().isEmpty() && !DiskClass.isWord(change.getDiskClass())) {
+      then.accept(Replies.failure(ErrorCode.INVALID_ARGUMENT, "a class is " + DiskClass.EXPECTED));
     } else {
       ports.log(LogOperation.newBuilder().setConfigureDaemon(change), then);
     }
+  }
+
+  /** OK if a new volume can have so many replicas in this class. */
+  public Reply checkClass(String diskClass, int replicas) {
+    return new ClassCheck(daemons.places(ports.nowNs()).values()).of(diskClass, replicas);
+  }
+
+  /** OK unless the change gives a volume a class into which it does not fit. */
+  public Reply checkClass(ConfigureVolume change) {
+    String wanted = change.getOptions().getDiskClass();
+    VolumeRecord volume =
+        wanted.isEmpty() ? null : ports.catalogue(catalogue -> catalogue.volume(change.getName()));
+    if (volume == null || wanted.equals(volume.getOptions().getDiskClass())) {
+      return Replies.OK;
+    }
+    Reply checked = checkClass(wanted, volume.getReplicas());
+    String shortage = Replies.isOk(checked) ? forecast().againstClass(volume, wanted) : null;
+    return shortage == null ? checked : Replies.failure(ErrorCode.NO_SPACE, shortage);
   }
 
   /** Logs the new numbers of a volume, unless its further replicas have nowhere to go (P25). */

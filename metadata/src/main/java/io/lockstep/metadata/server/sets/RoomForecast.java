@@ -11,6 +11,9 @@ import io.lockstep.wire.message.VolumeRecord;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Says why the disks could not carry out an operator's order. Immutable. */
@@ -27,22 +30,21 @@ record RoomForecast(List<Disk> disks, Collection<LoggedSet> sets) {
     Shortage shortage = Shortage.of(layout, set -> set.config().memberOn(drained.daemon()) != null);
     return shortage.replicas() == 0
         ? null
-        : drained.name() + " cannot be emptied: " + describe(shortage);
+        : drained.name()
+            + " cannot be emptied: "
+            + describe(shortage)
+            + onlyIn(
+                sets.stream()
+                    .filter(set -> set.config().memberOn(drained.daemon()) != null)
+                    .map(LoggedSet::volume));
   }
 
   /** Null if the volume can have so many replicas. */
   @Nullable String againstReplicas(VolumeRecord volume, int replicas) {
     Set<Long> own = Set.copyOf(volume.getSetsList());
-    List<PlacedSet> wanted =
-        sets.stream()
-            .map(LoggedSet::placed)
-            .map(
-                set ->
-                    own.contains(set.id())
-                        ? new PlacedSet(set.config(), replicas, set.pinned())
-                        : set)
-            .toList();
-    Shortage shortage = Shortage.of(new Layout(disks, wanted), set -> own.contains(set.id()));
+    Layout wanted =
+        changed(own, set -> new PlacedSet(set.config(), replicas, set.pinned(), set.diskClass()));
+    Shortage shortage = Shortage.of(wanted, set -> own.contains(set.id()));
     return shortage.replicas() == 0
         ? null
         : "volume '"
@@ -50,7 +52,39 @@ record RoomForecast(List<Disk> disks, Collection<LoggedSet> sets) {
             + "' cannot have "
             + replicas
             + " replicas: "
-            + describe(shortage);
+            + describe(shortage)
+            + onlyIn(Stream.of(volume));
+  }
+
+  /** Null if all replicas of the volume fit on the disks of this class. */
+  @Nullable String againstClass(VolumeRecord volume, String diskClass) {
+    Set<Long> own = Set.copyOf(volume.getSetsList());
+    Layout wanted =
+        changed(own, set -> new PlacedSet(set.config(), set.replicas(), set.pinned(), diskClass));
+    Shortage shortage = Shortage.inClasses(wanted, set -> own.contains(set.id()));
+    return shortage.replicas() == 0
+        ? null
+        : "volume '%s' does not fit into class %s: %s"
+            .formatted(volume.getName(), diskClass, describe(shortage));
+  }
+
+  private Layout changed(Set<Long> own, UnaryOperator<PlacedSet> change) {
+    return new Layout(
+        disks,
+        sets.stream()
+            .map(LoggedSet::placed)
+            .map(set -> own.contains(set.id()) ? change.apply(set) : set)
+            .toList());
+  }
+
+  private static String onlyIn(Stream<VolumeRecord> volumes) {
+    return volumes
+        .map(volume -> volume.getOptions().getDiskClass())
+        .filter(diskClass -> !diskClass.isEmpty())
+        .distinct()
+        .sorted()
+        .map(diskClass -> "; a volume of class " + diskClass + " needs disks of that class")
+        .collect(Collectors.joining());
   }
 
   private static String describe(Shortage shortage) {

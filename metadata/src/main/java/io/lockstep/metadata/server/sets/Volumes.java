@@ -124,7 +124,13 @@ public final class Volumes {
       then.accept(Replies.failure(ErrorCode.WRONG_CLUSTER, objection));
       return;
     }
-    List<MemberMessage> chosen = choose(replicas, daemon -> true);
+    String diskClass = request.getOptions().getDiskClass();
+    Reply checked = placement.checkClass(diskClass, replicas);
+    if (!Replies.isOk(checked)) {
+      then.accept(checked);
+      return;
+    }
+    List<MemberMessage> chosen = choose(replicas, daemons.inClass(diskClass));
     if (chosen.size() < replicas) {
       then.accept(
           Replies.failure(
@@ -135,12 +141,18 @@ public final class Volumes {
                   request.getName(), replicas, replicas, chosen.size())));
       return;
     }
+    add(request, chosen, deadlineNs, then);
+  }
+
+  private void add(
+      CreateVolume request, List<MemberMessage> chosen, long deadlineNs, Consumer<Reply> then) {
+    int replicas = request.getReplicas();
     AddVolume.Builder add =
         AddVolume.newBuilder()
             .setName(request.getName())
             .setReplicas(replicas)
-            .setMinReplicas(minReplicas)
-            .setRequestId(requestId);
+            .setMinReplicas(VolumeOperations.minReplicas(replicas, request.getMinReplicas()))
+            .setRequestId(request.getRequestId());
     if (request.hasOptions()) {
       add.setOptions(request.getOptions());
     }
