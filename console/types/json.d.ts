@@ -18,6 +18,7 @@ type Safety = { tone: Tone; sentence: string; caveat: string; machines: number; 
 type OverviewPage = {
   precautions: Finding[];
   room: Record<string, number>;
+  classRoom: Record<string, Record<string, number>>;
   machines: MachineView[];
   repairs: RepairView;
 };
@@ -29,6 +30,7 @@ type DaemonView = {
   daemon: string;
   state: string;
   filesystem: string;
+  diskClass: string;
   capacityBytes: number;
   usedBytes: number;
   freeBytes: number;
@@ -46,7 +48,13 @@ interface RepairView {
 }
 
 type VolumesPage = { volumes: Summary[]; load: Point[] };
-type VolumePage = { minReplicas: number; volume: VolumeDetail; snapshots: SnapshotLine[] | null; load: Point[] };
+type VolumePage = {
+  minReplicas: number;
+  diskClass: string;
+  volume: VolumeDetail;
+  snapshots: SnapshotLine[] | null;
+  load: Point[];
+};
 type VolumeDetail = { summary: Summary; sets: number; scrubbedMs: number; disks: Share[]; mounts: MountView[] };
 interface Summary {
   name: string;

@@ -44,6 +44,12 @@ class ChartTest(unittest.TestCase):
             found = [[v["secret"]["secretName"] for v in pod["volumes"] if "secret" in v] for pod in pods(render(*values))]
             self.assertEqual(found, [["lockstep-csi-node-token"], [], [full]])
 
+    def test_disks_get_their_classes(self) -> None:
+        chart = KUBERNETES / "charts/lockstep"
+        self.assertIn("'--disk=/a:ssd', '--disk=/b',", str(render("disks={/a,/b}", "diskClasses./a=ssd", chart=chart, token=())))
+        with self.assertRaisesRegex(ValueError, "expected one of disks"):
+            render("disks={/a}", "diskClasses./c=ssd", chart=chart, token=())
+
     def test_pods_are_admitted_under_quotas_and_selinux(self):
         made = render()
         covered = made["ResourceQuota/lockstep-csi"]["spec"]["scopeSelector"]["matchExpressions"][0]["values"]

@@ -30,6 +30,7 @@ export function machine(frame) {
       Disk: (row) => link("disk", nameOf(row)),
       State: (row) => badge(row.disk.state),
       Path: (row) => row.directory,
+      Class: (row) => row.disk.daemon.diskClass || "none",
       Free: free,
       Replicas: (row) => number(row.replicas.length),
       Scrubbed: (row) => scrubbed(row, frame),
@@ -61,6 +62,7 @@ export function disk(frame) {
     el(
       "dl.tiles",
       tile("Machine", link("machine", page.machine)),
+      page.disk.daemon.diskClass && tile("Class", page.disk.daemon.diskClass),
       tile("Free", free(page)),
       tile("Scrubbed", scrubbed(page, frame)),
       tile("Last error", page.error ? el("span.muted", page.error) : "none"),

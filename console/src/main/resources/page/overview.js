@@ -88,8 +88,11 @@ function machines(frame) {
   const disks = new Map(daemons.map((each) => [each.filesystem, 0]));
   for (const each of daemons) if (each.state === "running") disks.set(each.filesystem, each.freeBytes);
   const free = [...disks.values()].reduce((sum, each) => sum + each, 0);
-  const room = Object.entries(frame.page.room).map(
-    ([replicas, size]) => ` · room for ${bytes(size)} of files with ${count(Number(replicas), "replica")}`,
+  const room = Object.entries({ "": frame.page.room, ...frame.page.classRoom }).flatMap(([diskClass, sizes]) =>
+    Object.entries(sizes).map(([replicas, size]) => {
+      const where = diskClass && ` on ${diskClass}`;
+      return ` · room for ${bytes(size)} of files with ${count(Number(replicas), "replica")}${where}`;
+    }),
   );
   /** @param {MachineView} row */
   const card = (row) => {
@@ -150,6 +153,7 @@ function disk(frame, { daemon, replicas, state, draining }) {
   const runs = daemon.state === "running";
   const used = daemon.usedBytes / (daemon.usedBytes + daemon.freeBytes);
   const space = daemon.capacityBytes ? `${Math.round(100 * used)} % of ${bytes(daemon.capacityBytes)}` : "size unknown";
+  const diskClass = daemon.diskClass && `${daemon.diskClass} · `;
   const button = runs
     ? drainButton(frame, daemon, draining)
     : commandButton({
@@ -162,7 +166,7 @@ function disk(frame, { daemon, replicas, state, draining }) {
     "li.disk",
     el(".line", el("b", link("disk", daemon.name)), badge(state)),
     bar(used, runs ? undefined : "unknown"),
-    el(".line", el("small.muted", `${space} · ${count(replicas, "replica")}`), button),
+    el(".line", el("small.muted", `${diskClass}${space} · ${count(replicas, "replica")}`), button),
   );
 }
 

@@ -17,6 +17,7 @@ export function volume(frame) {
       tile("Files", usage(summary.files, summary.filesMax, number)),
       tile("Replicas in step", [summary.redundancy.inStep, el("span.muted", ` of ${summary.replicas}`)]),
       tile("Writes need", count(frame.page.minReplicas, "replica")),
+      frame.page.diskClass && tile("Class of disks", frame.page.diskClass),
       tile("Scrubbed", ago(scrubbedMs, frame)),
     ),
     plots(frame.page.load, "As its mounts see it"),

@@ -17,7 +17,7 @@ storageClass:
   name: lockstep
   default: false
   reclaimPolicy: Delete
-  # replicas, minReplicas, handover, groupAcl
+  # replicas, minReplicas, handover, groupAcl, diskClass
   parameters:
     replicas: 3
   mountOptions: []

@@ -16,6 +16,8 @@ tolerations: []
 dir: /var/lib/lockstep
 # Where disks are mounted, the same on each node. Only a node that joins takes them; later ones need `lockstep storage add`.
 disks: []
+# The classes of some of those disks, such as {/mnt/a: ssd}. Later changes need `lockstep storage set`.
+diskClasses: {}
 
 # Each storage node saves the metadata every so many hours, and keeps the newest backups. With `keep: 0`, it makes none.
 metadataBackups:

@@ -29,8 +29,12 @@ spec:
           image: {{ quote .Values.global.image }}
           command:
             - /usr/lib/lockstep/tools/package/kubernetes/machine
+            {{- $classes := .Values.diskClasses | default dict }}
+            {{- range keys $classes }}
+            {{- if not (has . $.Values.disks) }}{{ fail (print "diskClasses names " . ", expected one of disks") }}{{ end }}
+            {{- end }}
             {{- range .Values.disks }}
-            - {{ print "--disk=" . | quote }}
+            - {{ print "--disk=" (list . (get $classes .) | compact | join ":") | quote }}
             {{- end }}
             - {{ print "--backup-dir=" (empty $backups.dir | ternary (print .Values.dir "/metadata-backups") (print $backups.dir "/$(NODE)")) | quote }}
             - --backup-hours={{ dig "hours" 6 $backups }}

@@ -54,7 +54,8 @@ final class ConsoleApi implements Site.Api {
       List<MachineView> machines,
       RepairView repairs,
       List<Finding> precautions,
-      Map<Integer, Long> room) {}
+      Map<Integer, Long> room,
+      Map<String, Map<Integer, Long>> classRoom) {}
 
   record MachinePage(MachineView machine, List<DiskDetail> disks) {}
 
@@ -63,6 +64,7 @@ final class ConsoleApi implements Site.Api {
   record VolumePage(
       VolumeDetail volume,
       int minReplicas,
+      String diskClass,
       List<Watcher.SnapshotLine> snapshots,
       List<LoadHistory.Point> load) {}
 
@@ -106,7 +108,8 @@ final class ConsoleApi implements Site.Api {
               figures.machines(),
               figures.repairs(),
               latest.outlook().precautions(),
-              latest.outlook().room());
+              latest.outlook().room(),
+              latest.outlook().classRoom());
       case "machine" ->
           figures.machines().stream()
               .filter(machine -> machine.name().equals(name))
@@ -122,7 +125,8 @@ final class ConsoleApi implements Site.Api {
           figures.volumes().containsKey(name)
               ? new VolumePage(
                   figures.volumes().get(name),
-                  minReplicas(latest, name),
+                  row(latest, name).getMinReplicas(),
+                  row(latest, name).getOptions().getDiskClass(),
                   watcher.snapshots(name),
                   latest.load().of(name))
               : null;
@@ -143,12 +147,11 @@ final class ConsoleApi implements Site.Api {
   }
 
   /** A volume that is being deleted may share its name with a newer one. */
-  private static int minReplicas(Watcher.Latest latest, String name) {
+  private static VolumeRow row(Watcher.Latest latest, String name) {
     return latest.status().getVolumesList().stream()
         .filter(row -> row.getName().equals(name))
         .max(Comparator.comparingLong(VolumeRow::getVolume))
-        .orElseThrow()
-        .getMinReplicas();
+        .orElseThrow();
   }
 
   @Override

@@ -17,29 +17,44 @@ import java.util.concurrent.TimeUnit;
 /**
  * What changes slowly, and costs the master more than a sample. Immutable.
  *
- * @param room for each number of replicas that a volume has: how many more bytes of files fit
+ * @param room for each number of replicas that a volume without a class has: how many more bytes of
+ *     files fit
+ * @param classRoom the same for the volumes of each class
  */
-record Outlook(List<Finding> precautions, Map<Integer, Long> room, long atNs) {
+record Outlook(
+    List<Finding> precautions,
+    Map<Integer, Long> room,
+    Map<String, Map<Integer, Long>> classRoom,
+    long atNs) {
   private static final long LIFE_NS = TimeUnit.SECONDS.toNanos(20);
 
   static Outlook of(AdminConnection connection, Examination.Answers answers, String cluster) {
     Map<Integer, Long> room = new TreeMap<>();
+    Map<String, Map<Integer, Long>> classRoom = new TreeMap<>();
     try {
       for (VolumeRow volume : answers.status().getVolumesList()) {
-        if (!room.containsKey(volume.getReplicas())) {
-          room.put(volume.getReplicas(), askRoom(connection, volume.getReplicas()));
+        String diskClass = volume.getOptions().getDiskClass();
+        Map<Integer, Long> own =
+            diskClass.isEmpty()
+                ? room
+                : classRoom.computeIfAbsent(diskClass, key -> new TreeMap<>());
+        if (!own.containsKey(volume.getReplicas())) {
+          own.put(volume.getReplicas(), askRoom(connection, volume.getReplicas(), diskClass));
         }
       }
     } catch (Outcome e) {
       // Older masters do not tell.
     }
-    return new Outlook(Precautions.of(connection, answers, cluster), room, System.nanoTime());
+    return new Outlook(
+        Precautions.of(connection, answers, cluster), room, classRoom, System.nanoTime());
   }
 
-  private static long askRoom(AdminConnection connection, int replicas) throws Outcome {
+  private static long askRoom(AdminConnection connection, int replicas, String diskClass)
+      throws Outcome {
     Request stat =
         Request.newBuilder()
-            .setStatFilesystem(StatFilesystem.newBuilder().setReplicas(replicas))
+            .setStatFilesystem(
+                StatFilesystem.newBuilder().setReplicas(replicas).setDiskClass(diskClass))
             .build();
     return connection.ask(stat, ClusterOptions.ASK_NS).getStatFilesystem().getAvailableBytes();
   }

@@ -4,6 +4,7 @@ import static io.lockstep.csi.rpc.Refusals.refusal;
 
 import io.grpc.Status;
 import io.grpc.StatusException;
+import io.lockstep.core.DiskClass;
 import io.lockstep.core.Limits;
 import io.lockstep.csi.message.VolumeCapability;
 import io.lockstep.metadata.catalogue.VolumeOperations;
@@ -20,13 +21,19 @@ import java.util.Map;
  * @param shared whether the claim has several access modes, of which the kubelet names only the
  *     first
  * @param groupAcl whether a default ACL opens new files to the fsGroup, whatever the umask
+ * @param diskClass of the disks for its replicas; empty = any
  */
 public record ClassParameters(
-    int replicas, int minReplicas, boolean handover, boolean shared, boolean groupAcl) {
+    int replicas,
+    int minReplicas,
+    boolean handover,
+    boolean shared,
+    boolean groupAcl,
+    String diskClass) {
   private static final String SHARED = "csi.lockstep.io/shared";
   private static final int USUAL_REPLICAS = 3;
   private static final List<String> KEYS =
-      List.of("replicas", "minReplicas", "handover", "groupAcl");
+      List.of("replicas", "minReplicas", "handover", "groupAcl", "diskClass");
 
   public static ClassParameters of(Map<String, String> given) throws StatusException {
     refuseUnknown(given, KEYS);
@@ -37,7 +44,8 @@ public record ClassParameters(
         number(given, "minReplicas", majority, replicas),
         flag(given, "handover", true),
         given.containsKey(SHARED),
-        flag(given, "groupAcl", false));
+        flag(given, "groupAcl", false),
+        diskClass(given));
   }
 
   /** Keys with a domain, such as {@code csi.storage.k8s.io/pv/name}, are those of Kubernetes. */
@@ -63,6 +71,18 @@ public record ClassParameters(
           Status.INVALID_ARGUMENT, "parameter %s is \"%s\", expected 1 to %d", key, text, max);
     }
     return number;
+  }
+
+  private static String diskClass(Map<String, String> given) throws StatusException {
+    String text = given.getOrDefault("diskClass", "").strip();
+    if (!text.isEmpty() && !DiskClass.isWord(text)) {
+      throw refusal(
+          Status.INVALID_ARGUMENT,
+          "parameter diskClass is \"%s\", expected %s",
+          text,
+          DiskClass.EXPECTED);
+    }
+    return DiskClass.of(text);
   }
 
   private static boolean flag(Map<String, String> given, String key, boolean usual)

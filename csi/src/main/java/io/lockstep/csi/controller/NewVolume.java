@@ -25,6 +25,7 @@ import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CreateVolume;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SnapshotRow;
+import io.lockstep.wire.message.StatFilesystem;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
@@ -80,6 +81,7 @@ final class NewVolume {
   }
 
   private VolumeRow ensure() throws StatusException, Outcome {
+    refuseClassOnOldMaster();
     Patience patience = new Patience();
     Optional<VolumeRow> found = cluster.named(name);
     while (found.filter(VolumeClient::isDeleted).isPresent()) {
@@ -101,6 +103,33 @@ final class NewVolume {
     return made;
   }
 
+  /** A master before version 0.4 would store the class unchecked, and ignore it. */
+  private void refuseClassOnOldMaster() throws StatusException, Outcome {
+    if (parameters.diskClass().isEmpty()) {
+      return;
+    }
+    StatFilesystem.Builder stat =
+        StatFilesystem.newBuilder().setReplicas(1).setDiskClass(parameters.diskClass());
+    if (cluster
+        .ask(Request.newBuilder().setStatFilesystem(stat))
+        .getStatFilesystem()
+        .getDiskClass()
+        .isEmpty()) {
+      throw refusal(
+          Status.FAILED_PRECONDITION,
+          "parameter diskClass needs feature level 4: upgrade the cluster");
+    }
+  }
+
+  /** Names a class only if it differs from the inherited one, since that needs feature level 4. */
+  private VolumeOptions options(String inheritedClass) {
+    VolumeOptions.Builder options = options().toBuilder();
+    if (!parameters.diskClass().equals(inheritedClass)) {
+      options.setDiskClass(parameters.diskClass());
+    }
+    return options.build();
+  }
+
   private VolumeOptions options() {
     return VolumeOptions.newBuilder()
         .setOwner(cluster.owner())
@@ -118,6 +147,13 @@ final class NewVolume {
           Status.ALREADY_EXISTS,
           "volume %s exists, and was made by somebody else, or from another source",
           name);
+    }
+    if (!has.getDiskClass().equals(parameters.diskClass())) {
+      throw refusal(
+          Status.ALREADY_EXISTS,
+          "volume %s exists, with the disk class \"%s\"",
+          name,
+          has.getDiskClass());
     }
     if (!size.accepts(has.getQuotaBytes()) || (source == null && !hasItsReplicas(found))) {
       throw refusal(
@@ -142,7 +178,7 @@ final class NewVolume {
                     .setName(name)
                     .setReplicas(parameters.replicas())
                     .setMinReplicas(parameters.minReplicas())
-                    .setOptions(options())
+                    .setOptions(options(""))
                     .setRequestId(AdminConnection.newRequestId())));
   }
 
@@ -172,7 +208,7 @@ final class NewVolume {
             .setVolume(origin.getName())
             .setName(source.name())
             .setNewVolume(name)
-            .setOptions(options())
+            .setOptions(options(origin.getOptions().getDiskClass()))
             .setRequestId(AdminConnection.newRequestId());
     try {
       cluster.ask(Request.newBuilder().setCloneSnapshot(clone));

@@ -193,11 +193,14 @@ final class VolumeCalls {
 
   static GetCapacityResponse capacity(VolumeClient cluster, GetCapacityRequest request)
       throws StatusException, Outcome {
-    int replicas = ClassParameters.of(request.getParametersMap()).replicas();
+    ClassParameters parameters = ClassParameters.of(request.getParametersMap());
     Reply room =
         cluster.ask(
             Request.newBuilder()
-                .setStatFilesystem(StatFilesystem.newBuilder().setReplicas(replicas)));
+                .setStatFilesystem(
+                    StatFilesystem.newBuilder()
+                        .setReplicas(parameters.replicas())
+                        .setDiskClass(parameters.diskClass())));
     return GetCapacityResponse.newBuilder()
         .setAvailableCapacity(room.getStatFilesystem().getAvailableBytes())
         .build();

@@ -38,7 +38,10 @@ class ClaimTest {
     assertThat(
             ClassParameters.of(
                 Map.of("replicas", " 5\n", "handover", "False", "csi.storage.k8s.io/pv/name", "x")))
-        .isEqualTo(new ClassParameters(5, 3, false, false, false));
+        .isEqualTo(new ClassParameters(5, 3, false, false, false, ""));
+    assertThat(ClassParameters.of(Map.of("diskClass", "ssd")).diskClass()).isEqualTo("ssd");
+    assertThatThrownBy(() -> ClassParameters.of(Map.of("diskClass", "a b")))
+        .hasMessageContaining("diskClass is \"a b\"");
   }
 
   @ParameterizedTest

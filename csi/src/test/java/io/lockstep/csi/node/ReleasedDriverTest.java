@@ -41,7 +41,7 @@ class ReleasedDriverTest {
                     "false",
                     "csi.lockstep.io/shared",
                     "true")))
-        .isEqualTo(new ClassParameters(5, 4, false, true, false));
+        .isEqualTo(new ClassParameters(5, 4, false, true, false, ""));
   }
 
   @Test

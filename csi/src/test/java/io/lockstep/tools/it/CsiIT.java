@@ -514,6 +514,24 @@ class CsiIT extends ClusterCase {
   }
 
   @Test
+  void claimAndCloneGetTheDiskClassOfTheirStorageClass() throws Exception {
+    String ssd = " parameters {key: 'diskClass' value: 'ssd'}";
+    driver.refuses(
+        "CreateVolume",
+        claim("fast", SIZE) + ssd,
+        Status.INVALID_ARGUMENT,
+        "no disk has the class");
+    cluster.ask("storage", "set", "127.0.0.1", "--class=ssd");
+    String fast = create(claim("fast", SIZE) + ssd);
+    String plain =
+        create(claim("plain", SIZE) + "volume_content_source {volume {" + id(fast) + "}}");
+    assertThat(cluster.ask("volume", "list").out()).containsOnlyOnce("on ssd");
+    driver.refuses("CreateVolume", claim("fast", SIZE), Status.ALREADY_EXISTS, "disk class");
+    driver.once("DeleteVolume", id(plain));
+    driver.once("DeleteVolume", id(fast));
+  }
+
+  @Test
   void unpublishingDeletesNoFile() throws Exception {
     Path file = Files.createFile(Files.createDirectory(place("unmounted")).resolve("file"));
     assertThat(

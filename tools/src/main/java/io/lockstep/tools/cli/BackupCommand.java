@@ -19,6 +19,7 @@ import io.lockstep.tools.backup.VolumeRestore;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.CommandGroup;
+import io.lockstep.tools.cli.options.DiskClassOption;
 import io.lockstep.tools.cli.options.SegmentSizeOption;
 import io.lockstep.tools.cli.options.TargetOptions;
 import io.lockstep.tools.cli.options.VolumeName;
@@ -240,6 +241,7 @@ final class BackupCommand extends CommandGroup {
     private static final int REPLICAS = 3;
 
     @Mixin private SegmentSizeOption segmentSize;
+    @Mixin private DiskClassOption diskClass;
 
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;
@@ -287,9 +289,12 @@ final class BackupCommand extends CommandGroup {
       if (into == null && !paths.isEmpty()) {
         throw UserError.misuse("--path needs --into DIR");
       }
-      VolumeOptions options = segmentSize.options();
+      VolumeOptions options = diskClass.addTo(segmentSize.options());
       if (into != null && options.hasSegmentBytes()) {
         throw UserError.misuse("--into makes no volume: leave out --segment-size");
+      }
+      if (into != null && options.hasDiskClass()) {
+        throw UserError.misuse("--into makes no volume: leave out --class");
       }
       if (into != null && (as != null || replicas != null)) {
         throw UserError.misuse("--into makes no volume: leave out --as and --replicas");
@@ -307,6 +312,7 @@ final class BackupCommand extends CommandGroup {
         ClusterAddress address = cluster.find();
         try (AdminConnection connection = cluster.connect(address)) {
           segmentSize.check(connection);
+          diskClass.check(connection);
           new VolumeRestore(new ClusterAccess(address, connection), name, messages)
               .run(repository, backup, copies, options);
         }

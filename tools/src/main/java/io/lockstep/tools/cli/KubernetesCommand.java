@@ -42,7 +42,10 @@ final class KubernetesCommand extends CommandGroup {
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep kubernetes machine --disk /mnt/a"})
   static final class RunMachine implements Callable<Integer> {
-    @Option(names = "--disk", paramLabel = "DIR", description = "where a disk for data is mounted")
+    @Option(
+        names = "--disk",
+        paramLabel = "DIR[:CLASS]",
+        description = "where a disk for data is mounted")
     private List<Path> disks = new ArrayList<>();
 
     @Option(

@@ -125,7 +125,7 @@ final class MachineCommands {
 
     @Option(
         names = "--disk",
-        paramLabel = "DIR",
+        paramLabel = "DIR[:CLASS]",
         description =
             "where a disk for data is mounted; once for each disk (default: the data is in --dir)")
     private List<Path> disks = new ArrayList<>();

@@ -10,6 +10,7 @@ import io.lockstep.tools.cli.output.Steps;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.ClassFindings;
 import io.lockstep.tools.cli.views.DaemonLoss;
 import io.lockstep.tools.cli.views.DownFindings;
 import io.lockstep.tools.cli.views.LockViews;
@@ -25,6 +26,7 @@ import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.wire.message.AwaitedDaemon;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.DiskMedium;
 import io.lockstep.wire.message.ForgetDaemon;
 import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.MoveRow;
@@ -41,6 +43,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -58,6 +61,7 @@ final class StorageAdmin {
    * @param state running, away or leaving
    * @param volumes those of which it has a replica
    * @param draining it gets no new replicas, also when it is empty
+   * @param rotational as the kernel says; null = not known
    */
   record StorageView(
       String name,
@@ -68,7 +72,9 @@ final class StorageAdmin {
       long freeBytes,
       long capacityBytes,
       String zone,
-      boolean draining) {
+      boolean draining,
+      String diskClass,
+      @Nullable Boolean rotational) {
     static StorageView of(DaemonRow row, ClusterStatusReply status, List<MoveRow> moves) {
       boolean leaves = moves.stream().anyMatch(move -> move.getDaemon().equals(row.getDaemon()));
       String state = row.getAlive() ? "running" : "away";
@@ -84,7 +90,11 @@ final class StorageAdmin {
           row.getFreeBytes(),
           row.getCapacityBytes(),
           row.getZone(),
-          row.getRetiring());
+          row.getRetiring(),
+          row.getDiskClass(),
+          row.getMedium() == DiskMedium.UNKNOWN_MEDIUM
+              ? null
+              : row.getMedium() == DiskMedium.ROTATIONAL);
     }
 
     private static boolean isOn(VolumeRow volume, DaemonRow daemon) {
@@ -133,6 +143,7 @@ final class StorageAdmin {
         .ifPresent(
             move ->
                 err.println("lockstep: next: " + Words.oneLine(Remedies.forNoRoom(status, move))));
+    ClassFindings.of(status, "").forEach(each -> err.println(each.causeLine()));
     LostStorage.explain(status, err);
     err.flush();
     return moves.getMovesCount() == 0;
@@ -193,7 +204,9 @@ final class StorageAdmin {
             status.getDaemonsList().stream()
                 .map(row -> StorageView.of(row, status, moves))
                 .toList();
-        Table table = new Table("STORAGE", "STATE", "VOLUMES", "FREE", "CAPACITY", "ZONE");
+        Table table =
+            new Table(
+                "STORAGE", "STATE", "VOLUMES", "FREE", "CAPACITY", "ZONE", "CLASS", "ROTATES");
         for (StorageView view : views) {
           table.row(
               view.name(),
@@ -201,7 +214,9 @@ final class StorageAdmin {
               LockViews.dash(Words.some(view.volumes(), ",")),
               Words.bytes(view.freeBytes()),
               Words.bytes(view.capacityBytes()),
-              LockViews.dash(view.zone()));
+              LockViews.dash(view.zone()),
+              LockViews.dash(view.diskClass()),
+              view.rotational() == null ? "-" : view.rotational() ? "yes" : "no");
         }
         output.print(views, table);
         explain(connection, status, output.err());
@@ -229,7 +244,9 @@ final class StorageAdmin {
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;
 
-    @Parameters(paramLabel = "DIR", description = "where the disk is mounted")
+    @Parameters(
+        paramLabel = "DIR[:CLASS]",
+        description = "where the disk is mounted, and its class")
     private Path disk;
 
     @Override

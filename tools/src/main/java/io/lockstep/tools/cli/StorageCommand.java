@@ -58,6 +58,9 @@ final class StorageCommand implements Callable<Integer> {
       description = "its failure domain, such as a rack: replicas are spread over the zones")
   private String zone;
 
+  @Option(names = "--class", paramLabel = "CLASS", description = "of its disk, such as ssd")
+  private String diskClass;
+
   @Option(
       names = "--scrub-days",
       paramLabel = "TIME",
@@ -86,6 +89,7 @@ final class StorageCommand implements Callable<Integer> {
                 .override("name", name)
                 .override("machine", machine)
                 .override("zone", zone)
+                .override("class", diskClass)
                 .override("scrub-days", scrubDays)
                 .override("scrub-mib", scrubMib)
                 .override("quarantine-days", quarantineDays));

@@ -5,6 +5,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.options.DiskClassOption;
+import io.lockstep.tools.cli.views.ClassFindings;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.config.ZoneName;
 import io.lockstep.wire.message.ConfigureDaemon;
@@ -23,8 +25,8 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "set",
     description = {
-      "Puts a storage daemon into a zone, with all others of its machine.",
-      "Replicas then move by themselves until they are spread over the zones."
+      "Gives a disk a class, or puts its whole machine into a zone.",
+      "Replicas then move by themselves until they are in their class, and spread over the zones."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep storage set storage-2 --zone rack-b"})
@@ -35,29 +37,60 @@ final class StorageSetCommand implements Callable<Integer> {
   @Option(
       names = "--zone",
       paramLabel = "ZONE",
-      required = true,
       description = "its rack, room or site, or none; overrides the --zone of its start")
   private String zone;
+
+  @Option(
+      names = "--class",
+      paramLabel = "CLASS",
+      description = "a word such as ssd, or none; overrides the class that it was added with")
+  private String diskClass;
 
   @Parameters(paramLabel = "DAEMON", description = "its name in: lockstep storage list")
   private String daemon;
 
   @Override
   public Integer call() throws UserError, Outcome {
-    String name = ZoneName.parse(zone);
+    ConfigureDaemon.Builder change = change();
     try (AdminConnection connection = cluster.connect()) {
-      connection.requireLevel(FeatureLevel.THIRD, "changing a zone");
+      if (change.hasDiskClass()) {
+        connection.requireLevel(FeatureLevel.FOURTH, "--class");
+      } else {
+        connection.requireLevel(FeatureLevel.THIRD, "changing a zone");
+      }
       DaemonRow row = StorageAdmin.find(connection.status(ClusterOptions.ASK_NS), daemon);
-      ConfigureDaemon.Builder change =
-          ConfigureDaemon.newBuilder().setDaemon(row.getDaemon()).setZone(name);
+      change.setDaemon(row.getDaemon());
       connection.ask(
           Request.newBuilder().setConfigureDaemon(change).build(), Times.DEFAULT.operationNs());
       PrintWriter err = spec.commandLine().getErr();
-      err.println(
-          (row.getMachine().isEmpty() ? daemon : "machine " + row.getMachine())
-              + (name.isEmpty() ? " is in no zone" : " is in zone " + name));
+      if (change.hasZone()) {
+        err.println(
+            (row.getMachine().isEmpty() ? daemon : "machine " + row.getMachine())
+                + (change.getZone().isEmpty() ? " is in no zone" : " is in zone " + zone));
+      }
+      if (change.hasDiskClass()) {
+        err.println(
+            daemon
+                + (change.getDiskClass().isEmpty() ? " has no class" : " has class " + diskClass));
+        ClassFindings.of(connection.status(ClusterOptions.ASK_NS), cluster.words())
+            .forEach(each -> err.println(each.causeLine()));
+      }
       err.flush();
     }
     return 0;
+  }
+
+  private ConfigureDaemon.Builder change() throws UserError {
+    if (zone == null && diskClass == null) {
+      throw UserError.misuse("nothing to set: give --zone or --class");
+    }
+    ConfigureDaemon.Builder change = ConfigureDaemon.newBuilder();
+    if (zone != null) {
+      change.setZone(ZoneName.parse(zone));
+    }
+    if (diskClass != null) {
+      change.setDiskClass(DiskClassOption.parse(diskClass));
+    }
+    return change;
   }
 }

@@ -6,6 +6,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.CommandGroup;
+import io.lockstep.tools.cli.options.DiskClassOption;
 import io.lockstep.tools.cli.options.SegmentSizeOption;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.output.OutputOptions;
@@ -103,6 +104,7 @@ final class VolumeCommand extends CommandGroup {
     private String mode;
 
     @Mixin private SegmentSizeOption segmentSize;
+    @Mixin private DiskClassOption diskClass;
 
     @Override
     public Integer call() throws UserError, Outcome {
@@ -111,9 +113,10 @@ final class VolumeCommand extends CommandGroup {
         Bounds.within("--min-replicas", minReplicas, 1, replicas);
       }
       RootDirectory root = RootOwner.of(owner, mode);
-      VolumeOptions options = segmentSize.options();
+      VolumeOptions options = diskClass.addTo(segmentSize.options());
       try (AdminConnection connection = cluster.connect()) {
         segmentSize.check(connection);
+        diskClass.check(connection);
         CreateVolume.Builder create =
             CreateVolume.newBuilder()
                 .setName(volume.name().text())
@@ -121,7 +124,7 @@ final class VolumeCommand extends CommandGroup {
                 .setMinReplicas(minReplicas == null ? 0 : minReplicas)
                 .setRoot(root)
                 .setRequestId(AdminConnection.newRequestId());
-        if (options.hasSegmentBytes()) {
+        if (options.hasSegmentBytes() || options.hasDiskClass()) {
           create.setOptions(options);
         }
         VolumeRow row =

@@ -7,6 +7,7 @@ import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.ClusterOptions;
+import io.lockstep.tools.cli.options.DiskClassOption;
 import io.lockstep.tools.cli.options.SegmentSizeOption;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.output.OutputOptions;
@@ -44,6 +45,7 @@ final class VolumeSetCommand implements Callable<Integer> {
   @Mixin private OutputOptions output;
   @Mixin private WideOption wide;
   @Mixin private SegmentSizeOption segmentSize;
+  @Mixin private DiskClassOption diskClass;
   @Mixin private VolumeName.Parameter volume;
 
   @Option(
@@ -103,6 +105,7 @@ final class VolumeSetCommand implements Callable<Integer> {
         connection.requireLevel(FeatureLevel.SECOND, "this option");
       }
       segmentSize.check(connection);
+      diskClass.check(connection);
       if (owner != null) {
         connection.requireLevel(FeatureLevel.THIRD, "--owner");
       }
@@ -128,6 +131,14 @@ final class VolumeSetCommand implements Callable<Integer> {
       output.print(VolumeView.of(row), VolumeViews.table(List.of(row), wide));
       if (replicas != null) {
         explain(row);
+      }
+      if (!options.getDiskClass().isEmpty()) {
+        output
+            .err()
+            .println(
+                "replicas on other disks move in the background; to see how far they are: lockstep heal status"
+                    + cluster.words());
+        output.err().flush();
       }
     }
     return 0;
@@ -156,7 +167,7 @@ final class VolumeSetCommand implements Callable<Integer> {
   }
 
   private VolumeOptions options() throws UserError {
-    VolumeOptions.Builder options = segmentSize.options().toBuilder();
+    VolumeOptions.Builder options = diskClass.addTo(segmentSize.options()).toBuilder();
     if (quota != null) {
       options.setQuotaBytes(QuotaText.bytes("--quota", quota));
     }

@@ -34,6 +34,7 @@ import java.util.stream.Stream;
  *   log/              one file per process, rotated
  *   metrics           the first port for metrics, if the processes serve them
  *   disks             the storage daemons, if a disk was named ({@link DiskList})
+ *   disk-classes      their classes, if one was named ({@link DiskClassFile})
  *
  *   mount-point       quickstart: where the volume is mounted
  *   master-port       quickstart: where the master listens; master-2-port ... if there are several
@@ -61,7 +62,15 @@ public record ClusterDirectory(Path top) {
   public static final int MASTERS_MAX = 5;
 
   private static final Set<String> FILES =
-      Set.of("secret", "mount-point", "machine", "masters", "masters-wanted", "metrics", "disks");
+      Set.of(
+          "secret",
+          "mount-point",
+          "machine",
+          "masters",
+          "masters-wanted",
+          "metrics",
+          "disks",
+          "disk-classes");
   public static final String STORAGE = "storage";
 
   public ClusterDirectory {

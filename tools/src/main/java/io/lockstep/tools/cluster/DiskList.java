@@ -52,6 +52,10 @@ public record DiskList(Path file, List<String> usual) {
     DurableFiles.replace(file, text.toString().getBytes(UTF_8));
   }
 
+  public DiskClassFile classes() {
+    return new DiskClassFile(file.resolveSibling("disk-classes"));
+  }
+
   /** Whether the data of this role is on a disk that the user has named. */
   public boolean isNamed(String role) {
     return read().getOrDefault(role, Path.of(role)).isAbsolute();

@@ -1,5 +1,6 @@
 package io.lockstep.tools.config;
 
+import io.lockstep.core.DiskClass;
 import io.lockstep.storage.server.Upkeep;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.HostPort;
@@ -25,6 +26,7 @@ import java.util.regex.Pattern;
  * @param readyFile written when the daemon is ready, or null
  * @param logFile the log, or null for stderr
  * @param zone the replicas of a file are in different zones, if there are enough; empty = none
+ * @param diskClass of its disk; empty = none
  */
 public record StorageSettings(
     Path data,
@@ -39,7 +41,8 @@ public record StorageSettings(
     HostPort metrics,
     Path readyFile,
     Path logFile,
-    String zone) {
+    String zone,
+    String diskClass) {
   private static final Quantity DAYS = Quantity.millis("0s", "3650d").withBareUnit("d");
   private static final Quantity MIB = Quantity.bytes("1MB", "1TiB").withBareUnit("MiB");
 
@@ -49,6 +52,38 @@ public record StorageSettings(
 
   public StorageSettings {
     masters = List.copyOf(masters);
+  }
+
+  /** In no class. */
+  public StorageSettings(
+      Path data,
+      String host,
+      String address,
+      int port,
+      List<String> masters,
+      Path secretFile,
+      String name,
+      String machine,
+      Upkeep upkeep,
+      HostPort metrics,
+      Path readyFile,
+      Path logFile,
+      String zone) {
+    this(
+        data,
+        host,
+        address,
+        port,
+        masters,
+        secretFile,
+        name,
+        machine,
+        upkeep,
+        metrics,
+        readyFile,
+        logFile,
+        zone,
+        "");
   }
 
   /** In no zone. */
@@ -96,7 +131,8 @@ public record StorageSettings(
             entries.listenAddress("metrics"),
             entries.path("ready-file"),
             entries.path("log-file"),
-            entries.text("zone", "", WORD, WORD_EXPECTED));
+            entries.text("zone", "", WORD, WORD_EXPECTED),
+            DiskClass.of(entries.text("class", "none", DiskClass.WORD, DiskClass.EXPECTED)));
     entries.refuseOthers();
     return settings;
   }

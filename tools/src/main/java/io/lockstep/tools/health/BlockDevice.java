@@ -1,14 +1,15 @@
 package io.lockstep.tools.health;
 
+import io.lockstep.wire.message.DiskMedium;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The kernel's counters of the device below a directory. Reading them touches no disk. Immutable.
+ * What the kernel says of the device below a directory. Reading that touches no disk. Immutable.
  */
-record BlockDevice(@Nullable Path statistics) {
+public record BlockDevice(@Nullable Path statistics) {
   /** Btrfs, ZFS and network filesystems name no device. */
   static final BlockDevice UNKNOWN = new BlockDevice(null);
 
@@ -23,6 +24,30 @@ record BlockDevice(@Nullable Path statistics) {
       return Files.exists(statistics) ? new BlockDevice(statistics) : UNKNOWN;
     } catch (IOException e) {
       return UNKNOWN;
+    }
+  }
+
+  /** The same for a directory that may have yet to be made. */
+  public static BlockDevice below(Path directory) {
+    Path existing = directory.toAbsolutePath();
+    while (Files.notExists(existing)) {
+      existing = existing.getParent();
+    }
+    return of(existing);
+  }
+
+  public DiskMedium medium() {
+    if (statistics == null) {
+      return DiskMedium.UNKNOWN_MEDIUM;
+    }
+    // A partition has no queue of its own.
+    String queue = Files.exists(statistics.resolveSibling("partition")) ? "../queue" : "queue";
+    try {
+      return Files.readString(statistics.resolveSibling(queue + "/rotational")).trim().equals("1")
+          ? DiskMedium.ROTATIONAL
+          : DiskMedium.NOT_ROTATIONAL;
+    } catch (IOException e) {
+      return DiskMedium.UNKNOWN_MEDIUM;
     }
   }
 

@@ -24,10 +24,10 @@ import java.util.stream.Stream;
 record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
   private static final String DATA = "lockstep";
 
-  /** The disks of a new machine; none = its own directory. */
+  /** The disks of a new machine; none = its own directory. Each is read as a {@link GivenDisk}. */
   void begin(List<Path> given) throws IOException, UserError {
     for (Path disk : given) {
-      refuseIfUsed(data(disk));
+      refuseIfUsed(data(GivenDisk.parse(disk).directory()));
     }
     beginOrResume(given);
   }
@@ -35,17 +35,22 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
   /** The same, but a disk may have the data of a former daemon. */
   void beginOrResume(List<Path> given) throws IOException, UserError {
     Map<String, Path> disks = new LinkedHashMap<>();
-    for (Path disk : given) {
-      Path data = data(disk);
+    Map<String, String> classes = new LinkedHashMap<>();
+    for (Path typed : given) {
+      GivenDisk disk = GivenDisk.parse(typed);
+      Path data = data(disk.directory());
       if (disks.containsValue(data)) {
-        throw UserError.misuse("--disk %s is given twice", disk);
+        throw UserError.misuse("--disk %s is given twice", disk.directory());
       }
-      disks.put(admit(data, disks), data);
+      String role = admit(data, disks);
+      disks.put(role, data);
+      classes.put(role, disk.diskClass().orElse(""));
     }
     for (Path data : disks.values()) {
       make(data);
     }
     PrivateDirectory.make(directory.top());
+    directory.disks().classes().write(classes);
     if (disks.isEmpty()) {
       Files.deleteIfExists(directory.disks().file());
     } else {
@@ -54,11 +59,12 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
   }
 
   /**
-   * Returns the role of its daemon. A disk at a known place keeps its role, so this can be
-   * repeated.
+   * Returns the role of its daemon. A disk at a known place keeps its role, and its class unless
+   * one is given, so this can be repeated.
    */
-  String add(Path disk) throws IOException, UserError {
-    Path data = data(disk);
+  String add(Path typed) throws IOException, UserError {
+    GivenDisk disk = GivenDisk.parse(typed);
+    Path data = data(disk.directory());
     Map<String, Path> disks = directory.disks().read();
     Optional<String> known =
         disks.keySet().stream().filter(role -> disks.get(role).equals(data)).findFirst();
@@ -66,7 +72,14 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
       refuseIfUsed(data);
     }
     String role = known.isPresent() ? known.get() : admit(data, disks);
+    String former = known.isPresent() ? directory.disks().classes().of(role) : "";
+    String diskClass = disk.diskClass().orElse(former);
+    if (known.isPresent() && !diskClass.equals(former)) {
+      progress.accept(
+          "warning: a daemon that runs keeps its class until it restarts; to change it now: lockstep storage set DAEMON --class CLASS");
+    }
     make(data);
+    directory.disks().classes().put(role, diskClass);
     disks.put(role, data);
     directory.disks().write(disks);
     return role;
@@ -76,6 +89,7 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
     Map<String, Path> disks = directory.disks().read();
     Path data = directory.top().resolve(disks.remove(role));
     directory.disks().write(disks);
+    directory.disks().classes().put(role, "");
     progress.accept(data + " is no longer used, and may be deleted");
   }
 

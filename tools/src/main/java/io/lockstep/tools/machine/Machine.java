@@ -406,6 +406,7 @@ public final class Machine {
     if (!self.zone().isEmpty()) {
       words.add("--zone=" + self.zone());
     }
+    words.addAll(directory.disks().classes().options(role));
     words.add("--port=" + (self.port() + DiskList.number(role)));
     return words;
   }
@@ -501,6 +502,7 @@ public final class Machine {
     Files.deleteIfExists(directory.mastersFile());
     Files.deleteIfExists(directory.wantedMastersFile());
     Files.deleteIfExists(directory.disks().file());
+    Files.deleteIfExists(directory.disks().classes().file());
     for (Path each : data) {
       DurableFiles.deleteTree(each);
     }

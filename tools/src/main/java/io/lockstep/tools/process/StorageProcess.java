@@ -14,6 +14,7 @@ import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.config.StorageSettings;
+import io.lockstep.tools.health.BlockDevice;
 import io.lockstep.tools.health.DaemonReporter;
 import io.lockstep.tools.health.SelfCheck;
 import io.lockstep.tools.health.StartWatch;
@@ -196,7 +197,9 @@ public final class StorageProcess {
         usual.callTimeoutNs(),
         rules.verifyNs(),
         settings.upkeep(),
-        settings.zone());
+        settings.zone(),
+        settings.diskClass(),
+        BlockDevice.below(settings.data()).medium());
   }
 
   private static void onFatal(String line, StorageSettings settings, Lifetime lifetime) {

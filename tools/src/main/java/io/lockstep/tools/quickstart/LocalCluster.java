@@ -109,14 +109,16 @@ public final class LocalCluster {
   }
 
   public void startStorage(String role, String masterAddress) throws IOException {
-    start(
-        role,
-        List.of(
-            "storage",
-            "--data=" + directory.data(role),
-            "--name=" + role,
-            "--masters=" + masterAddress,
-            "--secret-file=" + directory.secretFile()));
+    List<String> words =
+        new ArrayList<>(
+            List.of(
+                "storage",
+                "--data=" + directory.data(role),
+                "--name=" + role,
+                "--masters=" + masterAddress,
+                "--secret-file=" + directory.secretFile()));
+    words.addAll(directory.disks().classes().options(role));
+    start(role, words);
   }
 
   /**

@@ -58,7 +58,7 @@ class EntriesTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "prot: 1 | unknown key \"prot\" (known: address, data, host, log-file, machine, masters,"
+        "prot: 1 | unknown key \"prot\" (known: address, class, data, host, log-file, machine, masters,"
             + " metrics, name, port, quarantine-days, ready-file, scrub-days, scrub-mib,"
             + " secret-file, zone)",
         "port: 65536 | port is \"65536\", expected a whole number from 0 to 65535",

@@ -43,6 +43,26 @@ class LocalDisksTest {
   }
 
   @Test
+  void wordAfterAColonIsAClassUnlessTheDirectoryHasThatName() throws Exception {
+    disk("b");
+    disks.begin(
+        List.of(Path.of(disk("a") + "/:ssd"), disk("b:ssd"), Path.of(disk("c:1") + ":hdd")));
+    assertThat(directory.storages())
+        .map(directory::data)
+        .containsExactly(disk("a/lockstep"), disk("b:ssd/lockstep"), disk("c:1/lockstep"));
+    disks.add(disk("a"));
+    assertThat(directory.storages())
+        .map(role -> directory.disks().classes().of(role))
+        .containsExactly("ssd", "", "hdd");
+    disks.remove("storage-3");
+    assertThat(directory.disks().classes().options(disks.add(disk("d")))).isEmpty();
+    assertThatThrownBy(() -> disks.add(Path.of(disk("e") + ":")))
+        .hasMessageContaining("is no class");
+    assertThatThrownBy(() -> disks.add(top.resolve("absent:ssd")))
+        .hasMessageContaining("absent is no directory");
+  }
+
+  @Test
   void quickstartKeepsItsDaemonsAndTheirPorts() throws Exception {
     assertThat(disks.add(disk("a"))).isEqualTo("storage-4");
     assertThat(directory.data("storage-1")).hasParentRaw(directory.top());

@@ -9,6 +9,7 @@ import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cli.views.BackupViews;
+import io.lockstep.tools.cli.views.ClassFindings;
 import io.lockstep.tools.cli.views.DaemonWarnings;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
@@ -89,6 +90,7 @@ public final class Diagnosis {
       unusable(volume, bySet).ifPresent(found::add);
     }
     status.getVolumesList().forEach(volume -> found.addAll(QuotaViews.findings(volume, cluster)));
+    found.addAll(ClassFindings.of(status, cluster));
     found.addAll(BackupViews.findings(status, System.currentTimeMillis(), cluster));
     Map<String, Finding> first = new LinkedHashMap<>();
     found.forEach(each -> first.putIfAbsent(each.about(), each));

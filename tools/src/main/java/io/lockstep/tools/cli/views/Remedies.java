@@ -187,6 +187,17 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
 
   /** Names the machines on which a new disk could take the replica that has no room. */
   public static String forNoRoom(ClusterStatusReply status, MoveRow move) {
+    return whereToAdd(status, move)
+        + status.getVolumesList().stream()
+            .filter(volume -> volume.getName().equals(move.getVolume()))
+            .map(volume -> volume.getOptions().getDiskClass())
+            .filter(diskClass -> !diskClass.isEmpty())
+            .findAny()
+            .map(diskClass -> "; to give the disk the volume's class, name it as DIR:" + diskClass)
+            .orElse("");
+  }
+
+  private static String whereToAdd(ClusterStatusReply status, MoveRow move) {
     Set<ByteString> staying =
         status.getVolumesList().stream()
             .flatMap(volume -> volume.getSetsList().stream())

@@ -29,7 +29,8 @@ public final class RepairViews {
    * @param repairAfterMs 0 = below feature level 2, where nothing begins by itself
    * @param heldBecause why no repair or move begins; empty = they do
    * @param repairsLeft replicas to be rebuilt, because their daemon has failed or retires
-   * @param movesLeft replicas to be moved, so that the disks fill evenly or the zones differ
+   * @param movesLeft replicas to be moved into their class, or so that the disks fill evenly or the
+   *     zones differ
    */
   public record RepairView(
       long repairAfterMs,

@@ -55,6 +55,7 @@ public final class VolumeViews {
       boolean acl,
       String owner,
       long segmentBytes,
+      String diskClass,
       List<BackupViews.BackupView> backups,
       long createdMs,
       List<SetView> sets) {
@@ -74,6 +75,7 @@ public final class VolumeViews {
           row.getOptions().getAcl(),
           row.getOptions().getOwner(),
           Layouts.segmentBytes(row.getOptions()),
+          row.getOptions().getDiskClass(),
           row.getBackupsList().stream().map(BackupViews.BackupView::of).toList(),
           row.getCreatedMs(),
           row.getSetsList().stream().map(SetView::of).toList());
@@ -136,7 +138,13 @@ public final class VolumeViews {
 
   /** While a set has not reached the volume's numbers (P25), its own follow. */
   private static String replicas(VolumeRow row) {
-    String goal = row.getReplicas() + " (min " + row.getMinReplicas() + ")";
+    String diskClass = row.getOptions().getDiskClass();
+    String goal =
+        row.getReplicas()
+            + " (min "
+            + row.getMinReplicas()
+            + ")"
+            + (diskClass.isEmpty() ? "" : " on " + diskClass);
     return row.getSetsList().stream()
         .filter(set -> set.getOpen() && set.getMinReplicas() < row.getMinReplicas())
         .min(Comparator.comparingLong(VolumeViews::inStep))
