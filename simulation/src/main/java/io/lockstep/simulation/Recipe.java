@@ -85,6 +85,11 @@ record Recipe(
   /** From this seed on, reads overlap in the storage daemons of every other run. */
   private static final long FIRST_PREFETCHES = 1_798_810_000_000L;
 
+  /** From this seed on, about one in thirty has classes of disks. */
+  static final long FIRST_CLASSES = 1_798_810_000_000L;
+
+  private static final int CLASSES_EVERY = 19;
+
   /** What the applications do. */
   enum Work {
     BURSTS,
@@ -126,6 +131,9 @@ record Recipe(
     if (isOrderly(seed)) {
       return orderly(seed, random);
     }
+    if (hasClasses(seed)) {
+      return classes(seed, random);
+    }
     if (seed >= FIRST_WATCHED && seed % WATCHED_EVERY == 0) {
       return watched(seed, random);
     }
@@ -164,6 +172,33 @@ record Recipe(
         level,
         work,
         operations,
+        features,
+        faults,
+        agenda(seed, random, features, faults));
+  }
+
+  static boolean hasClasses(long seed) {
+    return seed >= FIRST_CLASSES
+        && seed % CLASSES_EVERY == 0
+        && !hasOutages(seed)
+        && !isOrderly(seed);
+  }
+
+  /** Six disks, of which one will be lost. */
+  private static Recipe classes(long seed, SplittableRandom random) {
+    Set<Fault> faults = faults(random);
+    Set<Feature> features =
+        some(
+            random,
+            EnumSet.of(Feature.SNAPSHOTS, Feature.SEGMENTS, Feature.DRAINS, Feature.TIMEOUTS),
+            4);
+    Collections.addAll(features, Feature.SETS, Feature.MOVES);
+    return new Recipe(
+        seed,
+        new Simulation.Shape(faults.contains(Fault.ELECTIONS) ? 3 : 1, 6, 2, 3),
+        FeatureLevel.HIGHEST,
+        random.nextBoolean() ? Work.BURSTS : Work.SHARED_FILES,
+        random.nextInt(60, 240),
         features,
         faults,
         agenda(seed, random, features, faults));
@@ -450,6 +485,9 @@ record Recipe(
         variants.withShortDeadlines();
       }
     }
+    if (hasClasses(seed)) {
+      simulation.withClasses();
+    }
     if (rollsDisksBack()) {
       simulation.withDiskRollbacks();
     }
@@ -526,6 +564,7 @@ record Recipe(
         level,
         faults,
         (isPatient() ? "; calls wait" : "")
+            + (hasClasses(seed) ? ", and classes change" : "")
             + (rollsDisksBack() ? ", and disks go back" : "")
             + (orderlyStops().isPresent() ? ", and daemons stop in order" : "")
             + (rollsMastersBack() ? ", and masters go back" : ""));

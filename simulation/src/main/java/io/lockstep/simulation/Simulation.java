@@ -112,6 +112,7 @@ public final class Simulation {
   private boolean rollsDisksBack;
   private Optional<MasterRollbacks> masterRollbacks = Optional.empty();
   private boolean rollsMastersBack;
+  private Optional<ClassChurn> classes = Optional.empty();
   private Operator operator;
   private Optional<OrderlyStops.Mode> stopMode = Optional.empty();
   private Optional<OrderlyStops> orderlyStops = Optional.empty();
@@ -256,6 +257,12 @@ public final class Simulation {
   /** The run begins with outages in which each error needs a cause. */
   Simulation withOutages(int rounds) {
     outageRounds = rounds;
+    return this;
+  }
+
+  /** The disks and the volume have classes, which change. */
+  Simulation withClasses() {
+    classes = Optional.of(new ClassChurn(cluster, new Random(random.nextLong()), replicas));
     return this;
   }
 
@@ -433,6 +440,7 @@ public final class Simulation {
     }
     workload.crowd(agenda.crowd());
     workload.prepare(cluster);
+    classes.ifPresent(ClassChurn::start);
     if (variants.hasMoves()) {
       churn = new DiskChurn(cluster, new Random(random.nextLong()), REPLICAS);
       churn.start(moves);
@@ -485,6 +493,7 @@ public final class Simulation {
     }
     masterRollbacks.ifPresent(each -> each.setActive(false));
     operator.stop();
+    classes.ifPresent(ClassChurn::stop);
     faults.stop();
     workload.progress().stop();
     if (churn != null) {
@@ -494,6 +503,7 @@ public final class Simulation {
       recounts.stop();
     }
     cluster.await("every operation to end", REST_SECONDS, () -> workload.running() == 0);
+    classes.ifPresent(each -> each.check(2 * REST_SECONDS));
     cluster.await(
         "all members to be in step",
         REST_SECONDS,
