@@ -30,6 +30,9 @@ final class RepairWriter implements Cloneable {
   private int changesLeft;
   private int tokens = 2;
 
+  /** As in the eager lock, no change joins a cycle whose clear may have been sent. */
+  private boolean cycleEnded;
+
   /** A bit for each member that has answered in this phase. */
   private int answered;
 
@@ -74,7 +77,8 @@ final class RepairWriter implements Cloneable {
 
   void begin(String next) {
     world.tell(() -> "the mount begins to make it '" + next + "'");
-    long cycle = phase == Phase.SYNCS ? change.cycle() : CHANGES_MAX + 1L - changesLeft;
+    long cycle =
+        phase == Phase.SYNCS && !cycleEnded ? change.cycle() : CHANGES_MAX + 1L - changesLeft;
     change = new RepairMember.Change(new Token(1, tokens), cycle, content(), next);
     changesLeft--;
     add(next);
@@ -87,6 +91,7 @@ final class RepairWriter implements Cloneable {
 
   private void become(Phase next) {
     phase = next;
+    cycleEnded = next == Phase.CLEARS || (next == Phase.SYNCS && cycleEnded);
     answered = 0;
     change = isIdle() ? null : change;
   }
@@ -178,5 +183,6 @@ final class RepairWriter implements Cloneable {
   void describe(RepairKey key) {
     key.add(
         phase, changesLeft, tokens, contents, confirmed, change == null ? null : change.cycle());
+    key.add(cycleEnded && changesLeft > 0);
   }
 }
