@@ -30,6 +30,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 /**
  * Runs operations on the whole volume after the applications have ended, most of them under new
@@ -89,7 +90,7 @@ final class Drills {
       case REVERT -> revert();
       case REDUCE -> reduce();
       case OLD_LOGS -> new OldLogDrill(cluster, random).run(stage);
-      case RESTORE -> restore(operator.backup());
+      case RESTORE -> restore(operator::backup);
       case SNAPSHOT_RESTORE -> restoreSnapshots();
       case BUSY_RESTORES -> restoreUnderLoad();
     }
@@ -245,7 +246,24 @@ final class Drills {
     Map<Long, TreeImage> images = new HashMap<>();
     readableSnapshots()
         .forEach(each -> images.put(each.getSnapshot(), readSnapshot(each.getName())));
-    restore(random.nextLong(operator.backup(), masters.appliedIndex() + 1));
+    long backup = random.nextLong(operator.backup(), masters.appliedIndex() + 1);
+    if (backup % 3 == 0) {
+      // With the whole log, nothing may be lost. The cut logs a token, also without stamps.
+      List<SnapshotRecord> all = readableSnapshots();
+      upgrade();
+      order(
+          Request.newBuilder()
+              .setCreateSnapshot(
+                  CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("last")));
+      restore(masters::appliedIndex);
+      all.forEach(
+          each ->
+              readSnapshot(each.getName())
+                  .requireSameAs(
+                      images.get(each.getSnapshot()), "P34 after a restore of the whole log"));
+      return;
+    }
+    restore(() -> backup);
     for (SnapshotRecord each : readableSnapshots()) {
       if (images.containsKey(each.getSnapshot())) {
         images.get(each.getSnapshot()).requireRestOf(cluster, each.getName());
@@ -261,13 +279,13 @@ final class Drills {
         .toList();
   }
 
-  private void restore(long backup) {
+  private void restore(LongSupplier backup) {
     TreeImage before = TreeImage.readCompleted(cluster);
     List<Long> sets = masters.volume().getSetsList();
     int replicas = masters.volume().getReplicas();
     Optional<StorageNode> damaged =
         replicas > 1 && random.nextBoolean() ? Optional.of(damageDisk()) : Optional.empty();
-    masters.restore(backup, new Restoring(0, cluster.time().nowNs()));
+    masters.restore(backup.getAsLong(), new Restoring(0, cluster.time().nowNs()));
     cluster.await("the restored master", END_SECONDS, masters::isLeading);
     stage.shake();
     cluster.await(
