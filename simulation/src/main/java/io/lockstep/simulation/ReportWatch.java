@@ -151,6 +151,11 @@ final class ReportWatch {
     }
 
     @Override
+    public long leaderSilenceNs() {
+      return log.leaderSilenceNs();
+    }
+
+    @Override
     public boolean hasLease() {
       return log.hasLease();
     }

@@ -527,6 +527,11 @@ public final class Mutants {
     }
 
     @Override
+    public long leaderSilenceNs() {
+      return log.leaderSilenceNs();
+    }
+
+    @Override
     public String leaderAddress() {
       return log.leaderAddress();
     }

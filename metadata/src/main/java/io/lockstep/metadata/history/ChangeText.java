@@ -74,9 +74,12 @@ public record ChangeText(Map<ByteString, String> daemons) {
                 addDetails(field, value, details);
               }
             });
+    boolean gone = request.getRetireDaemon().getRetirement().getGone();
     String text =
-        (verb + " " + String.join(" ", subjects)).strip()
-            + (details.isEmpty() ? "" : ": " + String.join(", ", details));
+        gone
+            ? "give up disk " + String.join(" ", subjects) + " as lost for good"
+            : (verb + " " + String.join(" ", subjects)).strip()
+                + (details.isEmpty() ? "" : ": " + String.join(", ", details));
     return EventTable.notice(
         verb.replace(' ', '-'), subjects.isEmpty() ? "" : subjects.get(0), text);
   }

@@ -234,6 +234,11 @@ public final class MasterRaft implements ReplicatedLog {
   }
 
   @Override
+  public long leaderSilenceNs() {
+    return transport.leaderSilenceNs();
+  }
+
+  @Override
   public boolean hasLease() {
     return masters.hasLease(clock.nowNs());
   }

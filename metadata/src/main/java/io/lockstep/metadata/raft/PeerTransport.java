@@ -185,6 +185,10 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     return votes.isBound(clock.nowNs());
   }
 
+  long leaderSilenceNs() {
+    return votes.silenceNs(clock.nowNs());
+  }
+
   // ---- for Ratis
 
   @Override

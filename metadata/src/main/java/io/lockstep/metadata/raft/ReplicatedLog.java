@@ -88,6 +88,11 @@ public interface ReplicatedLog extends AutoCloseable {
     return LeaderLease.Proof.NONE;
   }
 
+  /** The time since this master has heard another leader; {@link Long#MAX_VALUE} = not known. */
+  default long leaderSilenceNs() {
+    return Long.MAX_VALUE;
+  }
+
   /** Starts the log. Returns before there is a leader: see {@link RaftEvents#onLeading}. */
   void start() throws IOException;
 

@@ -36,6 +36,9 @@ public final class Votes {
   private long order;
 
   @GuardedBy("lock")
+  private long heardNs;
+
+  @GuardedBy("lock")
   private long votes;
 
   @GuardedBy("lock")
@@ -68,6 +71,7 @@ public final class Votes {
       boundNs = nowNs;
       order = leader.equals(from) ? Math.max(order, number) : number;
       leader = from;
+      heardNs = nowNs;
       return underWay > 0 ? OVERLAPS : votes;
     }
   }
@@ -92,6 +96,13 @@ public final class Votes {
   public boolean isBound(long nowNs) {
     synchronized (lock) {
       return bound && nowNs - boundNs < electionNs;
+    }
+  }
+
+  /** The time since the last append; {@link Long#MAX_VALUE} if this run has had none. */
+  public long silenceNs(long nowNs) {
+    synchronized (lock) {
+      return leader.isEmpty() ? Long.MAX_VALUE : nowNs - heardNs;
     }
   }
 

@@ -83,7 +83,9 @@ final class Historian {
 
   void start(KvReader state) {
     long stampMs = new StampTable(state).timeMs();
-    standstillMs = stampMs == 0 ? 0 : wallMs(context) - stampMs;
+    // The stamp has the time of another clock, and none is given while all disks are down.
+    long silenceMs = TimeUnit.NANOSECONDS.toMillis(lasting.log().leaderSilenceNs());
+    standstillMs = stampMs == 0 ? 0 : Math.min(silenceMs, wallMs(context) - stampMs);
     run();
   }
 

@@ -17,7 +17,7 @@ class ChangeTextTest {
           """
           create_volume {name: "a" replicas: 3 request_id: 7 root {mode: 493}} | create volume a: replicas 3
           configure_volume {name: "a" options {quota_bytes: 1024 files_max: 0}} | set volume a: quota 1.0 KiB, files max unset
-          retire_daemon {daemon: "id" retirement {gone: true}} | drain disk d1: gone
+          retire_daemon {daemon: "id" retirement {gone: true}} | give up disk d1 as lost for good
           set_repair {after_ms: 600000 paused: false} | set repair: after 10 min, not paused
           create_snapshot {volume: "a" name: "x: y"} | create snapshot a 'x: y'
           configure_daemon {daemon: "id" stay: true} | set disk d1: drain cancelled

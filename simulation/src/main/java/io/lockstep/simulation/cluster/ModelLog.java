@@ -143,6 +143,11 @@ final class ModelLog implements ReplicatedLog {
   }
 
   @Override
+  public long leaderSilenceNs() {
+    return raft.leaderSilenceNs();
+  }
+
+  @Override
   public boolean hasLease() {
     return raft.hasLease();
   }

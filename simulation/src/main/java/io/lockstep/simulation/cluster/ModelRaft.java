@@ -271,6 +271,10 @@ final class ModelRaft {
     return disk.term;
   }
 
+  long leaderSilenceNs() {
+    return votes.silenceNs(host.nowNs());
+  }
+
   boolean hasLease() {
     return isAlone() || lease.isValid(others.names(), host.nowNs());
   }

@@ -116,6 +116,15 @@ class EventsTest {
   }
 
   @Test
+  void electionWhileAllDisksAreDownIsNoStandstill() {
+    pass(15);
+    cluster.storages().forEach(node -> node.kill(false));
+    pass(240);
+    killLeader();
+    assertThat(news()).map(EventRow::getKind).contains("master-leads").doesNotContain("no-leader");
+  }
+
+  @Test
   void changeIsRecordedOnceEvenIfItsLeaderDies() {
     Request.Builder pause = byAnna(1).setSetRepair(SetRepair.newBuilder().setPaused(true));
     ask(pause);
