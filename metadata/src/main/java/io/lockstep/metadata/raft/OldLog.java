@@ -13,6 +13,8 @@ public final class OldLog extends IOException {
 
   private static final String MANUAL = " (see docs/rollbacks.md)";
 
+  private static final String REPLACED = "' has metadata that was restored since; to join it: ";
+
   private final boolean isProven;
 
   private OldLog(String message) {
@@ -69,12 +71,12 @@ public final class OldLog extends IOException {
 
   public static OldLog replaced(Path data, String leader) {
     return new OldLog(
-        "the log in "
-            + data
-            + " is an old copy: the leader '"
-            + leader
-            + "' has metadata that was restored since; to join it: "
-            + repair(data));
+        "the log in " + data + " is an old copy: the leader '" + leader + REPLACED + repair(data));
+  }
+
+  /** Whether a master with these last words can only go on after a forced repair. */
+  public static boolean isReplaced(String lastWords) {
+    return lastWords.contains(REPLACED);
   }
 
   private static String restore(Path data) {

@@ -98,6 +98,19 @@ final class MachineCommands {
       return new MachineMounts(cluster(of), progress());
     }
 
+    /**
+     * Starts the daemons, and then the mounts, which come even if a daemon fails or has to wait.
+     */
+    void start(ClusterDirectory of) throws IOException, UserError {
+      try {
+        machine(of).start();
+      } catch (UserError e) {
+        mounts(of).startLater();
+        throw e;
+      }
+      mounts(of).start();
+    }
+
     void maybeAdviseBoot() throws IOException, UserError {
       SystemdUnits.advice(directory().top()).ifPresent(command.commandLine().getErr()::println);
       command.commandLine().getErr().flush();
@@ -325,8 +338,7 @@ final class MachineCommands {
       if (machine.isClient()) {
         return 0;
       }
-      machine.start();
-      where.mounts(directory).start();
+      where.start(directory);
       return ProcessTable.print(
           output, new LocalProcesses(where.cluster(directory), step -> {}).status());
     }
@@ -362,8 +374,7 @@ final class MachineCommands {
       }
       where.progress().accept("stopping the daemons");
       cluster.stop(directory.roles());
-      machine.start();
-      where.mounts(directory).start();
+      where.start(directory);
       return ProcessTable.print(output, new LocalProcesses(cluster, step -> {}).status());
     }
   }
@@ -413,7 +424,7 @@ final class MachineCommands {
     @Override
     public Integer call() throws UserError, IOException, Outcome, InterruptedException {
       if (role.equals("mounts")) {
-        where.mounts(where.joined()).start();
+        where.mounts(where.joined()).startWithCluster();
         return 0;
       }
       String[] options = where.machine(where.joined()).adopt(role).toArray(String[]::new);

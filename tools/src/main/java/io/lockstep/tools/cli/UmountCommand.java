@@ -8,6 +8,7 @@ import io.lockstep.tools.cluster.RootOwner;
 import io.lockstep.tools.process.MountCopies;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.process.MountServer;
+import io.lockstep.tools.quickstart.LateMount;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.StoppedMount;
 import java.io.IOException;
@@ -50,6 +51,8 @@ final class UmountCommand implements Callable<Integer> {
   @Override
   public Integer call() throws UserError, IOException {
     MountPoint mount = new MountPoint(directory);
+    boolean waited =
+        !mount.isThere() && LateMount.tryCancel(ClusterDirectory.state(), mount.directory());
     Optional<MountTable.Row> row = MountTable.read().on(mount.directory());
     Optional<StoppedMount> stopped = StoppedMount.on(ClusterDirectory.state(), mount.directory());
     if (stopped.isPresent()) {
@@ -57,6 +60,9 @@ final class UmountCommand implements Callable<Integer> {
       if (row.isEmpty() && !stopped.get().restored()) {
         return 0;
       }
+    }
+    if (waited && !mount.isThere()) {
+      return 0;
     }
     if (row.isEmpty()) {
       throw UserError.failed("nothing is mounted on %s", mount.directory());

@@ -33,7 +33,10 @@ public record MountSettings(
 
   /** Internal. Those of {@code lockstep mount} that mount the same again, quoted for a shell. */
   public String arguments() {
-    String flags = options.isEmpty() ? "" : " -o " + Shell.quote(String.join(",", options));
+    // How the first command has waited must not make a later one wait without end.
+    List<String> lasting =
+        options.stream().filter(each -> !each.equals("bg") && !each.equals("fg")).toList();
+    String flags = lasting.isEmpty() ? "" : " -o " + Shell.quote(String.join(",", lasting));
     return Shell.quote(source.text()) + " " + Shell.quote(directory) + flags;
   }
 }

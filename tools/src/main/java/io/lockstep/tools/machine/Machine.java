@@ -227,6 +227,9 @@ public final class Machine {
     }
     PrivateDirectory.make(directory.data(ClusterDirectory.MASTER));
     start();
+    try (AdminConnection connection = connect()) {
+      new MasterArrival(cluster, connection).await(self);
+    }
   }
 
   private void prepare(MachineFile self, List<String> masters, List<Path> disks)
@@ -360,7 +363,7 @@ public final class Machine {
         throw e;
       }
       throw UserError.failed(
-          "%s; it keeps running, and needs a majority of the masters: run lockstep cluster start on their machines, and then here again, which brings back the mounts; if they run: lockstep doctor",
+          "%s; it keeps running, and needs a majority of the masters: run lockstep cluster start on their machines; if they run: lockstep doctor",
           e.getMessage());
     }
   }

@@ -1,9 +1,16 @@
 package io.lockstep.tools.machine;
 
+import io.lockstep.core.DirectoryLock;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
+import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.process.PrivateDirectory;
+import io.lockstep.tools.quickstart.LateMount;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.tools.records.ReadyFile;
@@ -11,9 +18,12 @@ import io.lockstep.tools.records.StoppedMount;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
@@ -27,7 +37,7 @@ public final class MachineMounts {
    */
   private static final String SCRIPT =
 """
-if ((EUID == 0)) && findmnt --fstab -t lockstep,fuse.lockstep -M "$2" >/dev/null; then
+if ((EUID == 0)) && timeout -s KILL 10 findmnt --fstab -t lockstep,fuse.lockstep -M "$2" >/dev/null; then
         [[ $(systemctl show -P SourcePath "$2") != /etc/fstab ]] || exec systemctl start "$2"
         exec mount "$2"
       fi
@@ -40,6 +50,10 @@ exec "$0" mount --dir "$1" --wait 60s\s""";
           List.of("exec", "noexec"),
           List.of("nosuid", "suid"),
           List.of("nodev", "dev"));
+
+  private static final long ASK_NS = TimeUnit.SECONDS.toNanos(10);
+  private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(1);
+  private static final long LOCK_NS = TimeUnit.MINUTES.toNanos(3);
 
   private final LocalCluster cluster;
   private final Consumer<String> progress;
@@ -80,7 +94,18 @@ exec "$0" mount --dir "$1" --wait 60s\s""";
     List<String> asked = List.of(first.split("[ ,']", -1));
     List<String> now =
         List.of(
-            lastLine("findmnt", "-nC", "-o", "VFS-OPTIONS", "-M", live.address()).split(",", -1));
+            lastLine(
+                    "timeout",
+                    "-s",
+                    "KILL",
+                    "10",
+                    "findmnt",
+                    "-nC",
+                    "-o",
+                    "VFS-OPTIONS",
+                    "-M",
+                    live.address())
+                .split(",", -1));
     boolean snapshot = first.split(" ", 2)[0].contains("@");
     StringBuilder all = new StringBuilder(first);
     for (List<String> pair : FLAGS) {
@@ -102,8 +127,85 @@ exec "$0" mount --dir "$1" --wait 60s\s""";
     }
   }
 
-  /** Tries all, and then fails if one is still missing. */
+  /** Mounts now. If no master leads, it fails, and the mounts come later. */
   public void start() throws IOException, UserError {
+    if (isAnyMissing() && !hasLeader()) {
+      startLater();
+      throw UserError.failed(
+          "no master leads yet: run lockstep cluster start on the other machines");
+    }
+    mountInTurn();
+  }
+
+  /** Leaves {@link #startWithCluster} to a process in the background. */
+  public void startLater() throws IOException, UserError {
+    if (isAnyMissing()) {
+      Path top = cluster.directory().top().toRealPath();
+      Path log = cluster.directory().logFile("mounts");
+      LateMount.detachOnce(
+          top,
+          List.of(LocalCluster.launcher().toString(), "cluster", "run", "mounts", "--dir=" + top),
+          log);
+      progress.accept("the mounts come back when a master leads; the log of that is " + log);
+    }
+  }
+
+  /**
+   * Mounts when a master leads, unless the mounts are given up or the machine is stopped before.
+   */
+  public void startWithCluster() throws IOException, UserError {
+    boolean client = new Machine(cluster, progress).isClient();
+    while (isAnyMissing()) {
+      boolean leads = hasLeader();
+      if (!client && cluster.directory().records().processes().isEmpty()) {
+        throw UserError.failed("this machine is stopped; next: lockstep cluster start");
+      }
+      if (leads) {
+        mountInTurn();
+        return;
+      }
+      LockSupport.parkNanos(PAUSE_NS);
+    }
+  }
+
+  private boolean isAnyMissing() throws IOException {
+    return !StoppedMount.of(state, cluster.directory().top()).isEmpty();
+  }
+
+  /** A refusal counts, too: the mount will report it. */
+  private boolean hasLeader() throws IOException, UserError {
+    List<String> masters = List.of(cluster.directory().masterAddress().split(","));
+    try (AdminConnection connection =
+        AdminConnection.open(new ClusterAddress(masters, cluster.directory().secretFile()))) {
+      connection.status(ASK_NS);
+      return true;
+    } catch (Outcome e) {
+      return e.code().advice() != ErrorCode.Advice.RETRY;
+    }
+  }
+
+  /** A repeated start may meet the process that the first one has left. */
+  private void mountInTurn() throws IOException, UserError {
+    Path turn = cluster.directory().run().resolve("mounting");
+    long deadlineNs = System.nanoTime() + LOCK_NS;
+    if (Files.notExists(turn) && !isAnyMissing()) {
+      return;
+    }
+    PrivateDirectory.make(turn);
+    while (System.nanoTime() - deadlineNs < 0) {
+      try (DirectoryLock lock = DirectoryLock.tryLock(turn)) {
+        if (lock != null) {
+          mountAll();
+          return;
+        }
+      }
+      LockSupport.parkNanos(PAUSE_NS);
+    }
+    throw UserError.failed("another start is still mounting the volumes; next: lockstep doctor");
+  }
+
+  /** Tries all, and then fails if one is still missing. */
+  private void mountAll() throws IOException, UserError {
     List<String> failures = new ArrayList<>();
     for (StoppedMount mount : StoppedMount.of(state, cluster.directory().top())) {
       if (!mount.isBare()) {

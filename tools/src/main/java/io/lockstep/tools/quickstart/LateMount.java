@@ -8,11 +8,19 @@ import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.records.MountRecord;
+import io.lockstep.tools.records.ProcessIdentity;
+import io.lockstep.tools.records.ProcessRecords;
 import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -21,6 +29,7 @@ public record LateMount(MountSettings settings) {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
   private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(1);
   private static final int TRIES_MAX = 3;
+  private static final String WAITER = "waiter";
 
   /** Waits for a leading master, with {@code fg} without end. Returns false if none has come. */
   public boolean awaitLeader() throws UserError {
@@ -73,16 +82,53 @@ public record LateMount(MountSettings settings) {
     Path mounts = MountRecord.directory(state);
     PrivateDirectory.make(mounts);
     Path log = BackgroundMount.logFile(settings, mounts).toAbsolutePath();
-    ProcessBuilder builder =
-        new ProcessBuilder(
-            "setsid", "flock", "--nonblock", "--close", settings.directory().toString());
-    builder.command().addAll(List.of(launcher.toString(), "mount", "-o", "fg"));
-    builder.command().addAll(BackgroundMount.arguments(settings, log, settings.readyFile()));
-    BackgroundMount.leaveWorkingDirectory(builder);
-    builder
-        .redirectErrorStream(true)
-        .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
-    builder.start().getOutputStream().close();
+
+    ProcessRecords waiting = waiting(state, settings.directory());
+    if (waiting.live(WAITER).isEmpty()) {
+      List<String> command = new ArrayList<>(List.of(launcher.toString(), "mount", "-o", "fg"));
+      command.addAll(BackgroundMount.arguments(settings, log, settings.readyFile()));
+      Optional<ProcessIdentity> waiter =
+          ProcessIdentity.of(detachOnce(settings.directory(), command, log).pid());
+      if (waiter.isPresent()) {
+        waiting.clear();
+        waiting.started(WAITER, waiter.get());
+      }
+    }
     return log;
+  }
+
+  /** Runs a command in the background, unless another one has locked the directory. */
+  public static Process detachOnce(Path directory, List<String> command, Path log)
+      throws IOException {
+    ProcessBuilder builder =
+        new ProcessBuilder("setsid", "flock", "--nonblock", "--close", directory.toString());
+    builder.command().addAll(command);
+    BackgroundMount.leaveWorkingDirectory(builder);
+    Process process =
+        builder
+            .redirectErrorStream(true)
+            .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
+            .start();
+    process.getOutputStream().close();
+    return process;
+  }
+
+  /** Ends the process that waits to mount on this directory. Returns false if there is none. */
+  public static boolean tryCancel(Path state, Path directory) throws IOException, UserError {
+    Optional<ProcessIdentity> waiter = waiting(state, directory).live(WAITER);
+    if (waiter.isEmpty()) {
+      return false;
+    }
+    Set<ProcessIdentity> all = new LinkedHashSet<>(List.of(waiter.get()));
+    ProcessHandle.of(waiter.get().pid()).stream()
+        .flatMap(ProcessHandle::children)
+        .forEach(child -> ProcessIdentity.of(child.pid()).ifPresent(all::add));
+    LocalCluster.end(all);
+    return true;
+  }
+
+  private static ProcessRecords waiting(Path state, Path directory) {
+    UUID name = UUID.nameUUIDFromBytes(directory.toString().getBytes(StandardCharsets.UTF_8));
+    return new ProcessRecords(state.resolve("waiting").resolve(name.toString()));
   }
 }

@@ -2,6 +2,7 @@ package io.lockstep.tools.quickstart;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
+import io.lockstep.metadata.raft.OldLog;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -94,7 +95,10 @@ public final class LocalProcesses {
               live.map(ProcessIdentity::pid).orElse(null),
               cluster.ready(role).map(ReadyFile::address).orElse("-"),
               state,
-              next(role, state, live, rows),
+              state != ProcessState.RUNNING
+                      && reason.filter(left -> OldLog.isReplaced(left.getText())).isPresent()
+                  ? repairAndStart(role)
+                  : next(role, state, live, rows),
               reason.map(DownReason::getText).orElse(null)));
     }
     return rows;
@@ -142,6 +146,12 @@ public final class LocalProcesses {
       case STOPPED, DEAD, NOT_MOUNTED ->
           Shell.quote(LocalCluster.launcher()) + " " + startCommand();
     };
+  }
+
+  private String repairAndStart(String role) throws UserError {
+    String launcher = Shell.quote(LocalCluster.launcher());
+    return "%s master repair --force --data %s && %s %s"
+        .formatted(launcher, Shell.quote(directory.data(role)), launcher, startCommand());
   }
 
   private String startCommand() {

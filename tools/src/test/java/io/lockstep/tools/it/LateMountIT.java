@@ -25,6 +25,10 @@ class LateMountIT extends ClusterCase {
         kill -STOP $master
         "$helper" "$source" point -o "ro,$options" 2>&1 | grep background
         "$helper" "$source" point -o "ro,$options"
+        mkdir other
+        "$helper" "$source" other -o "$options"
+        "${helper%%/tools/*}/lockstep" umount other
+        flock --nonblock other true
         test ! -e point/file
         kill -CONT $master
         timeout 60 sh -c 'until grep -s here point/file; do sleep 0.2; done'

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Programs keep their mounts while machines restart or leave. */
 @Tag("long")
@@ -49,6 +50,54 @@ class MachineRestartIT {
       assertThat(small.tries("lockstep doctor").out())
           .contains("the power and the network of " + Machines.address(1))
           .doesNotContain("cluster start --dir");
+    }
+  }
+
+  @Test
+  @Tag("soak")
+  @Timeout(400)
+  void snapshotAndMountComeBackOnTheLastMachine() throws Exception {
+    try (Machines machines = new Machines("last-machine", 3)) {
+      Operator last = machines.operator(1);
+      Operator late = machines.operator(2);
+      String join = last.types("lockstep cluster init --listen " + Machines.address(1)).out();
+      late.types(join);
+      machines.operator(3).types(join);
+      last.types("mkdir ~/m && lockstep mount demo ~/m && echo same >~/m/a && echo old >~/m/b");
+      last.types("lockstep snapshot create demo s && echo new >~/m/b && sync ~/m/b ~/m");
+      machines.cutPower(2);
+      machines.cutPower(3);
+
+      String data = " ~/.lockstep/machine/master";
+      last.types("lockstep cluster stop");
+      last.types("lockstep metadata restore" + data + " --data" + data);
+      last.types("lockstep cluster start");
+      last.types("for n in 2 3; do lockstep storage remove --gone 10.77.0.$n; done");
+      assertThat(last.types("cat ~/m/.snapshots/s/a ~/m/.snapshots/s/b ~/m/b").out())
+          .isEqualTo("same\nold\nnew\n");
+
+      assertThat(late.tries("lockstep master add").err()).contains("master repair --force");
+    }
+  }
+
+  @Test
+  @Tag("soak")
+  @Timeout(400)
+  void mountComesWhenTheOtherMachinesDo() throws Exception {
+    try (Machines machines = new Machines("late-machines", 2)) {
+      Operator first = machines.operator(1);
+      Operator small = machines.operator(2);
+      small.types(
+          first.types("lockstep cluster init --listen " + Machines.address(1)).out().strip()
+              + " --no-disk");
+      small.types("lockstep volume create v --replicas 1 && mkdir ~/m && lockstep mount v ~/m");
+      small.types("echo here >~/m/file && lockstep cluster stop");
+      first.types("lockstep cluster stop");
+
+      assertThat(small.tries("lockstep cluster start").err()).contains("the mounts come back");
+      first.types("lockstep cluster start");
+
+      Operator.await(() -> assertThat(small.tries("cat ~/m/file").out()).isEqualTo("here\n"));
     }
   }
 

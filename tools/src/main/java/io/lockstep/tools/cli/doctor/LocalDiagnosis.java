@@ -113,7 +113,7 @@ public final class LocalDiagnosis {
             "the others were lost or removed",
             "on machines without a master ("
                 + String.join(", ", without)
-                + "): lockstep master add; if fewer are enough, change the number in "
+                + "): lockstep master add, which says what to do with a former directory; if fewer are enough, change the number in "
                 + directory.wantedMastersFile()));
   }
 
@@ -170,6 +170,13 @@ public final class LocalDiagnosis {
                   + " --dir "
                   + Shell.quote(directory.top())
                   + "; otherwise mount it, then");
+    }
+    if (row.state() == ProcessState.STARTING
+        && cluster == null
+        && directory.storages().contains(role)) {
+      return finding
+          .because("it waits for a master to lead, which needs more than half of the masters")
+          .after("first follow the advice about the masters; if it still waits then");
     }
     if (row.state() != ProcessState.DEAD) {
       return finding;
