@@ -1,0 +1,62 @@
+"""Runs the commands of a measurement, so that each can clean up after an interruption."""
+
+import contextlib
+import os
+import shlex
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[2]
+ENDINGS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+def ignore_signals() -> None:
+    for number in ENDINGS:
+        signal.signal(number, lambda *_: None)
+
+
+def exit_on_signals() -> None:
+    """The first signal unwinds the stack. Later ones do not disturb that."""
+
+    def end(number: int, _frame: object) -> None:
+        ignore_signals()
+        sys.exit(128 + number)
+
+    for number in ENDINGS:
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, end)
+
+
+def run(*command: object, check: bool = True) -> str:
+    """Returns the output and the errors. They pass through a file, since a daemon would keep a pipe open."""
+    words = [str(word) for word in command]
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
+        child = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+        try:
+            child.wait()
+        finally:
+            for number in (signal.SIGINT, signal.SIGKILL):
+                if child.poll() is None:
+                    os.killpg(child.pid, number)
+                    with contextlib.suppress(subprocess.TimeoutExpired):
+                        child.wait(20)
+        output.seek(0)
+        text = output.read()
+    if check and child.returncode:
+        sys.exit(f"{Path(sys.argv[0]).name}: {shlex.join(words)} failed:\n{text[-2000:]}")
+    return text
+
+
+def install(needs: str) -> None:
+    """Takes calls of `need` in tools/scripts/common.sh."""
+    script = f'top=$0; source "$top/tools/scripts/common.sh"; missing=(); {needs}; install_missing'
+    sys.stderr.write(run("bash", "-euc", script, TOP))
+
+
+def install_for(workloads: str) -> None:
+    install("need has_fio fio")
+    if {"all", "pgbench"} & set(workloads.split(",")):
+        install("need has_postgres postgresql")
