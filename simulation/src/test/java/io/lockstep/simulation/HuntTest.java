@@ -67,7 +67,11 @@ class HuntTest {
         .flatMap(seed -> Recipe.of(seed).agenda().drills())
         // RestoreHuntTest and OldLogHuntTest run the remaining ones.
         .containsAll(
-            EnumSet.complementOf(EnumSet.of(Drills.Drill.BUSY_RESTORES, Drills.Drill.OLD_LOGS)));
+            EnumSet.complementOf(
+                EnumSet.of(
+                    Drills.Drill.BUSY_RESTORES,
+                    Drills.Drill.OLD_LOGS,
+                    Drills.Drill.SNAPSHOT_RESTORE)));
     assertThat(fixedSeeds())
         .flatMap(seed -> Recipe.of(seed).features())
         .contains(Recipe.Feature.values());

@@ -52,6 +52,13 @@ class RestoreHuntTest {
   }
 
   @Test
+  void seedThatChecksSnapshotsPasses() {
+    long seed = 1_798_810_001_657L;
+    assertThat(Recipe.of(seed).agenda().drills()).contains(Drills.Drill.SNAPSHOT_RESTORE);
+    assertThat(problems(seed)).isEmpty();
+  }
+
+  @Test
   void fileThatIsKnownOnlyFromASegmentDoesNotReadAsEmpty() {
     long seed = 1_798_740_487_843L;
     assertThat(problems(seed)).isEmpty();
