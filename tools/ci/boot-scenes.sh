@@ -75,6 +75,13 @@ reboot_one() {
   await_writers "$1"
 }
 
+reboot_with_unsynced_bytes() {
+  await 60 on 1 systemctl is-active lockstep-shutdown
+  on 1 'systemd-run -p Type=notify -p NotifyAccess=all boot-guest scribble'
+  reboot_one 1
+  on 2 'grep -x first,last /music/scribbled' || fail "the shutdown has lost bytes of a mount outside fstab"
+}
+
 reboot_all() {
   step "all reboot at once"
   shut_down 1 2 3
@@ -122,7 +129,7 @@ all_scenes() {
   boot_alone
   remount
   stop_and_start
-  reboot_one 1
+  reboot_with_unsynced_bytes
   shut_down_alone
   stop_waiting
   come_back
