@@ -83,7 +83,7 @@ public final class MasterState {
               ? execute(state, operation, 0, index)
               : once(state, operation, index));
       if (operation.hasGivenToken()) {
-        SnapshotSurvival.note(state, operation.getGivenToken());
+        SnapshotSurvival.note(state, operation.getGivenToken(), index);
       }
       if (Lineage.isStart(operation) || operation.hasNoteStamps()) {
         InodeOrigins.note(state, namespace.nextInode(state), index - 1);

@@ -91,9 +91,7 @@ public final class Restoring {
     namespace.skipInodes(state, raised(nextInode) - nextInode);
     raise(state, Tables.NEXT_ID);
     raise(state, Tables.LOCKD_TERM);
-    StampTable.onRestore(state, raised(new StampTable(state).number()));
     EventOperations.onRestore(state, takenNs, nowNs, CLOCKS_SECONDS * SECOND_NS);
-    Lineage.onRestore(state, nowNs);
     for (SessionRecord session : catalogue.sessions()) {
       // Its mount has seen a later state of the cluster, and must begin anew.
       SessionOperations.endSession(state, session.getSession());
@@ -124,6 +122,9 @@ public final class Restoring {
         Catalogue.put(state, close(SnapshotSurvival.onRestore(state, set)));
       }
     }
+    // These come last, because the sets note the backup's stamp and lineage.
+    StampTable.onRestore(state, raised(new StampTable(state).number()));
+    Lineage.onRestore(state, nowNs);
   }
 
   /** Shuts out a client or machine, also one that has joined after the backup. */

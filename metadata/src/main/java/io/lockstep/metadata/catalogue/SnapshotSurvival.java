@@ -2,6 +2,7 @@ package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
@@ -9,6 +10,7 @@ import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.EpochJumps;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.SetRecord;
@@ -28,12 +30,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SnapshotSurvival {
   private static final byte[] TOKEN = Keys.of(Tables.GIVEN_TOKEN);
+  private static final byte[] TOKEN_INDEX = Keys.of(Tables.GIVEN_TOKEN_INDEX);
 
   private SnapshotSurvival() {}
 
-  static void note(KvTransaction state, TokenMessage given) {
+  static void note(KvTransaction state, TokenMessage given, long index) {
     if (loggedToken(state).isOlderThan(Convert.token(given))) {
       state.put(TOKEN, given.toByteArray());
+      state.put(TOKEN_INDEX, Keys.numbers(index));
     }
   }
 
@@ -66,25 +70,60 @@ public final class SnapshotSurvival {
       giveUp(state, set.getVolume(), snapshot -> true);
       return set;
     }
-    return set.toBuilder()
-        .setBackupEpoch(Math.max(set.getBackupEpoch(), set.getConfig().getEpoch()))
-        .setBackupToken(isUncompared(set) ? set.getBackupToken() : Convert.message(token))
+    SetRecord.Builder next =
+        set.toBuilder().setBackupEpoch(Math.max(set.getBackupEpoch(), set.getConfig().getEpoch()));
+    if (isUncompared(set)) {
+      if (set.hasFoundHistory() && isBehindBackup(set)) {
+        // The replicas have a new epoch by now, which hides their half copies.
+        giveUp(state, set.getVolume(), snapshot -> true);
+      }
+      return next.setBackupToken(set.getBackupToken()).build();
+    }
+    return next.setBackupToken(Convert.message(token))
+        .setBackupStamp(new StampTable(state).number())
+        .setBackupHistory(Lineage.position(state, Keys.numberOr0(state.get(TOKEN_INDEX))))
         .build();
   }
 
   /** The restore has chosen the replicas with which this set goes on. */
   static void onTakenOver(KvTransaction state, SetRecord set) {
-    // Another restore or a fallback may have given a high epoch to old bytes.
-    boolean otherHistory =
-        EpochJumps.isBetween(set.getBackupEpoch(), set.getFoundEpoch())
-            || InodeOrigins.of(state).stream()
-                .anyMatch(log -> Lineage.haveForked(log, set.getFoundHistory()));
+    boolean otherHistory = hasJumped(set) || hasForked(state, set);
     giveUp(
         state,
         set.getVolume(),
         snapshot ->
             epochOf(set, snapshot.getReopenedList()).isPresent()
                 && (otherHistory || isBehind(set, snapshot)));
+  }
+
+  /**
+   * Another restore or a fallback may have given a high epoch to old bytes, or a high token to a
+   * log that never saw these replicas.
+   */
+  private static boolean hasJumped(SetRecord set) {
+    return EpochJumps.isBetween(set.getBackupEpoch(), set.getFoundEpoch())
+        || EpochJumps.isBetween(set.getFoundEpoch(), set.getBackupEpoch());
+  }
+
+  /** Forked logs give out the same tokens, even if they make no file. */
+  private static boolean hasForked(KvReader state, SetRecord set) {
+    return Lineage.haveForked(set.getBackupHistory(), set.getFoundHistory())
+        || InodeOrigins.of(state).stream()
+            .anyMatch(log -> Lineage.haveForked(log, set.getFoundHistory()));
+  }
+
+  /**
+   * Whether the replicas may have stopped between two ranges of this copy, which leaves no mark.
+   */
+  public static boolean mayBeHalfCopied(SetRecord set, Attributes object) {
+    return isBehindBackup(set)
+        && object.getNlink() == 0
+        && object.getSize() > Limits.COPY_RANGE_BYTES;
+  }
+
+  private static boolean isBehindBackup(SetRecord set) {
+    return set.getFoundEpoch() < set.getBackupEpoch()
+        || set.getFoundStamp() + RestoreQuorum.LAG_MAX < set.getBackupStamp();
   }
 
   private static boolean isBehind(SetRecord set, SnapshotRecord snapshot) {

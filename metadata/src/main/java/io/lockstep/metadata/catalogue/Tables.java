@@ -41,6 +41,7 @@ final class Tables {
 
   static final byte STAMP_TIME = (byte) 0xc4; // -> u64, of the newest stamp, in ms since 1970
   static final byte GIVEN_TOKEN = (byte) 0xca; // -> TokenMessage, the newest in the log
+  static final byte GIVEN_TOKEN_INDEX = (byte) 0xcb; // -> u64, of the entry with that token
   static final byte LEVEL = StoredLevel.TABLE; // -> u64, the feature level; absent = 1
 
   private Tables() {}

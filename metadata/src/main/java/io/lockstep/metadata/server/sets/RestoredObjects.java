@@ -1,13 +1,13 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.SnapshotSurvival;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Convert;
@@ -218,10 +218,7 @@ final class RestoredObjects {
     }
 
     private boolean isWhole(Attributes known, ObjectState object) {
-      if (record.getFoundEpoch() < record.getBackupEpoch()
-          && known.getNlink() == 0
-          && known.getSize() > Limits.COPY_RANGE_BYTES) {
-        // The member may have fallen behind between two ranges of this copy, which leaves no mark.
+      if (SnapshotSurvival.mayBeHalfCopied(record, known)) {
         return false;
       }
       return object == null
