@@ -316,16 +316,6 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
     channel.flush();
   }
 
-  /** Whether it takes calls, and has none with which the next might share a packet. */
-  boolean isIdle() {
-    return takesCalls() && sent.isEmpty() && channel.isActive();
-  }
-
-  void sendNow(PendingCall call) {
-    send(call);
-    Sockets.flushNow(channel);
-  }
-
   private void onReply(Reply reply, Payload payload) {
     PendingCall call = sent.remove(reply.getCall());
     if (call == null) {

@@ -41,10 +41,6 @@ final class ConnectionLoad {
     return executing > 0;
   }
 
-  boolean isExecutingFew() {
-    return executing <= 2;
-  }
-
   boolean isIdle() {
     return executing + unwritten == 0;
   }

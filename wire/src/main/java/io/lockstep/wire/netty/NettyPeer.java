@@ -93,10 +93,6 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
       start(call);
       return;
     }
-    if (payload.sizeBytes() <= LendingLoop.PAYLOAD_BYTES_MAX
-        && LendingLoop.tryBorrow(loop, () -> trySendAlone(call))) {
-      return;
-    }
     try {
       loop.execute(() -> start(call));
     } catch (RejectedExecutionException e) {
@@ -139,21 +135,6 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
       waiting.add(call);
       pump();
     }
-  }
-
-  /** Unlike {@link #start}, this never ends a call. */
-  private boolean trySendAlone(PendingCall call) {
-    long leftNs = call.deadlineNs - System.nanoTime();
-    boolean ready =
-        current != null
-            && current.isIdle()
-            && current.session() == context.options.session().getAsLong();
-    if (!ready || !waiting.isEmpty() || leftNs <= 0) {
-      return false;
-    }
-    call.timer = loop.schedule(() -> onTimeout(call), leftNs, TimeUnit.NANOSECONDS);
-    current.sendNow(call);
-    return true;
   }
 
   /** Connects first if there is no connection. */

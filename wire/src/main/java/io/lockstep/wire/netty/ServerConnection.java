@@ -408,30 +408,17 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   @Override
   public void answer(Reply reply, Payload payload, Reservation reserved) {
     if (ctx.executor().inEventLoop()) {
-      onAnswer(reply, payload, reserved, ctx::flush);
-      return;
-    }
-    if (payload.sizeBytes() <= LendingLoop.PAYLOAD_BYTES_MAX
-        && LendingLoop.tryBorrow(ctx.executor(), () -> tryAnswerAlone(reply, payload, reserved))) {
+      onAnswer(reply, payload, reserved);
       return;
     }
     try {
-      ctx.executor().execute(() -> onAnswer(reply, payload, reserved, ctx::flush));
+      ctx.executor().execute(() -> onAnswer(reply, payload, reserved));
     } catch (RejectedExecutionException e) {
       payload.release(); // The server is closed.
     }
   }
 
-  /** Many answers are left to the loop, which sends them in one packet. */
-  private boolean tryAnswerAlone(Reply reply, Payload payload, Reservation reserved) {
-    boolean alone = state == State.SERVING && work.isExecutingFew();
-    if (alone) {
-      onAnswer(reply, payload, reserved, () -> Sockets.flushNow(ctx.channel()));
-    }
-    return alone;
-  }
-
-  private void onAnswer(Reply reply, Payload payload, Reservation reserved, Runnable flush) {
+  private void onAnswer(Reply reply, Payload payload, Reservation reserved) {
     work.onAnswer();
     if (state == State.CLOSED || closeIfHalting()) {
       payload.release();
@@ -446,7 +433,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
                 }
                 onRoomChanged();
               });
-      flush.run();
+      ctx.flush();
     }
     maybeFinish();
   }
@@ -524,26 +511,15 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
       pushesUnderWay.decrementAndGet();
       return false;
     }
-    if (LendingLoop.tryBorrow(ctx.executor(), () -> tryPushNow(push))) {
-      return true;
-    }
     try {
-      ctx.executor().execute(() -> onPush(push, ctx::flush));
+      ctx.executor().execute(() -> onPush(push));
       return true;
     } catch (RejectedExecutionException e) {
       return false; // The server is closed.
     }
   }
 
-  private boolean tryPushNow(Push push) {
-    boolean serving = state == State.SERVING;
-    if (serving) {
-      onPush(push, () -> Sockets.flushNow(ctx.channel()));
-    }
-    return serving;
-  }
-
-  private void onPush(Push push, Runnable flush) {
+  private void onPush(Push push) {
     if (closeIfHalting()) {
       return;
     }
@@ -552,6 +528,6 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
         .writer
         .write(ctx, FrameType.PUSH, push, Payload.EMPTY)
         .addListener(done -> pushesUnderWay.decrementAndGet());
-    flush.run();
+    ctx.flush();
   }
 }

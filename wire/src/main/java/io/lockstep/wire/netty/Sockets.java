@@ -1,12 +1,10 @@
 package io.lockstep.wire.netty;
 
-import io.netty.channel.Channel;
 import io.netty.channel.ChannelConfig;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.epoll.EpollSocketChannelConfig;
-import io.netty.handler.flush.FlushConsolidationHandler;
 
 /** The socket options that both sides use. Immutable. */
 final class Sockets {
@@ -38,10 +36,5 @@ final class Sockets {
       config.setOption(EpollChannelOption.TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
       config.setOption(EpollChannelOption.TCP_KEEPCNT, KEEPALIVE_PROBES);
     }
-  }
-
-  /** Sends what was written at once. A usual flush waits for the end of the loop's turn. */
-  static void flushNow(Channel channel) {
-    channel.pipeline().context(FlushConsolidationHandler.class).flush();
   }
 }

@@ -1,6 +1,5 @@
 package io.lockstep.wire.netty;
 
-import io.netty.channel.IoEventLoop;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.Epoll;
@@ -15,7 +14,6 @@ import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.ssl.OpenSsl;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.util.concurrent.DefaultThreadFactory;
-import java.util.concurrent.Executor;
 
 /** How event loops wait for their sockets, and how TLS is computed. Immutable. */
 public enum Transport {
@@ -34,17 +32,8 @@ public enum Transport {
 
   /** Makes event loops. Their threads are daemon threads, which do not keep the process running. */
   MultiThreadIoEventLoopGroup group(String name, int threads) {
-    DefaultThreadFactory daemons = new DefaultThreadFactory(name, true);
-    if (!isEpoll()) {
-      return new MultiThreadIoEventLoopGroup(threads, daemons, NioIoHandler.newFactory());
-    }
-    return new MultiThreadIoEventLoopGroup(threads, daemons, EpollIoHandler.newFactory()) {
-      @Override
-      protected IoEventLoop newChild(
-          Executor executor, IoHandlerFactory handlers, Object... unused) {
-        return new LendingLoop(this, executor, handlers);
-      }
-    };
+    IoHandlerFactory factory = isEpoll() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
+    return new MultiThreadIoEventLoopGroup(threads, new DefaultThreadFactory(name, true), factory);
   }
 
   Class<? extends SocketChannel> channel() {
