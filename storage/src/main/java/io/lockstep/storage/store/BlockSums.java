@@ -91,6 +91,10 @@ final class BlockSums {
     return group(block).known.get((int) (block % GROUP_BLOCKS));
   }
 
+  boolean isLoaded(long block) {
+    return groups.containsKey((int) (block / GROUP_BLOCKS));
+  }
+
   int sum(long block) throws IOException, Outcome {
     return group(block).sums[(int) (block % GROUP_BLOCKS)];
   }

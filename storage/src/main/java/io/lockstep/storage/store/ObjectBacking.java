@@ -73,6 +73,7 @@ final class ObjectBacking {
   private long syncedSize;
 
   private long writtenBytes;
+  private long readOffset;
 
   /**
    * @param map null for a plain object
@@ -281,6 +282,13 @@ final class ObjectBacking {
       owner.onUsed();
     }
     return file;
+  }
+
+  /** Notes where a client reads, and returns the offset that was noted before. */
+  long swapReadOffset(long offset) {
+    long before = readOffset;
+    readOffset = offset;
+    return before;
   }
 
   boolean isOpen() {

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 public final class Prefetch implements Runnable {
   private static final int BLOCK = Limits.BLOCK_BYTES;
 
+  private static final int STREAM_BYTES_MIN = 128 << 10;
+  private static final int STREAM_REQUESTS_MAX = 8;
+
   /** All threads read into this, and nobody looks. */
   private static final ByteBuffer DISCARDED =
       ByteBuffer.allocateDirect(Limits.PAYLOAD_BYTES_MAX + BLOCK);
@@ -29,16 +32,19 @@ public final class Prefetch implements Runnable {
   private final ReplicaDb db;
   private final ObjectKey key;
   private final List<Part> parts;
-  private final boolean withMarks;
+  private final boolean withRows;
 
-  private Prefetch(ReplicaDb db, ObjectKey key, List<Part> parts, boolean withMarks) {
+  private Prefetch(ReplicaDb db, ObjectKey key, List<Part> parts, boolean withRows) {
     this.db = db;
     this.key = key;
     this.parts = parts;
-    this.withMarks = withMarks;
+    this.withRows = withRows;
   }
 
-  /** Null if reading these bytes needs no disk. Called on the agent of the table. */
+  /**
+   * Null if the bytes are cached, or the kernel reads ahead for them. Called on the agent of the
+   * table.
+   */
   public static @Nullable Prefetch of(ObjectTable table, ObjectKey key, long offset, int length)
       throws IOException {
     StoredObject object = table.loaded(key);
@@ -50,12 +56,25 @@ public final class Prefetch implements Runnable {
     if (object == null) {
       return new Prefetch(table.db(), key, List.of(new Part(table.path(key), bytes)), true);
     }
+    if (continuesStream(object.backing(), bytes)) {
+      return null;
+    }
     List<Part> parts = parts(object.backing(), table.layers(), bytes);
     // For a closed file, even the question could wait for the disk.
     boolean cached =
         object.backing().isOpen()
             && parts.stream().allMatch(part -> PageCache.holds(part.file, part.bytes));
-    return cached ? null : new Prefetch(table.db(), key, parts, false);
+    return cached
+        ? null
+        : new Prefetch(table.db(), key, parts, !object.sums().isLoaded(offset / BLOCK));
+  }
+
+  /** A prefetch would only copy a stream once more. Its requests may overtake each other. */
+  private static boolean continuesStream(ObjectBacking object, Range bytes) {
+    long jump = Math.abs(bytes.offset() - object.swapReadOffset(bytes.offset()));
+    return bytes.length() >= STREAM_BYTES_MIN
+        && jump > 0
+        && jump <= STREAM_REQUESTS_MAX * bytes.length();
   }
 
   private static List<Part> parts(ObjectBacking object, Layers layers, Range bytes)
@@ -78,11 +97,12 @@ public final class Prefetch implements Runnable {
   @Override
   public void run() {
     try {
-      if (withMarks) {
-        db.marks(key);
-      }
+
       for (Part part : parts) {
-        db.sums(key, (int) (part.bytes.offset() / BLOCK / BlockSums.GROUP_BLOCKS));
+        if (withRows) {
+          db.marks(key);
+          db.sums(key, (int) (part.bytes.offset() / BLOCK / BlockSums.GROUP_BLOCKS));
+        }
         try (FileChannel file = FileChannel.open(part.file, StandardOpenOption.READ)) {
           file.read(DISCARDED.slice(0, (int) part.bytes.length()), part.bytes.offset());
         }
