@@ -85,6 +85,7 @@ public final class RocksKvStore implements KvStore {
   private final ReadOptions latest;
   private final List<AutoCloseable> natives;
   private final Life life;
+  private final RecentRows recent = new RecentRows();
   private boolean batchOpen;
   private volatile boolean deletedWhenClosed;
 
@@ -295,7 +296,7 @@ public final class RocksKvStore implements KvStore {
             new KvReader() {
               @Override
               public byte[] get(byte[] key) {
-                return RocksKvStore.this.get(latest, key);
+                return recent.get(key, missing -> RocksKvStore.this.get(latest, missing));
               }
 
               @Override
@@ -336,6 +337,7 @@ public final class RocksKvStore implements KvStore {
       try (WriteBatch write = new WriteBatch()) {
         overlay.forEachChange((key, value) -> add(write, key, value));
         db.write(writeOptions, write);
+        overlay.forEachChange(recent::note);
       } catch (RocksDBException e) {
         throw new StoreFailure("cannot write " + directory, e);
       } finally {
