@@ -296,11 +296,13 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
     }
     context.counters.onRequest();
     long leftMs = TimeUnit.NANOSECONDS.toMillis(call.deadlineNs - System.nanoTime());
-    Request request =
-        call.request.toBuilder()
-            .setCall(call.id)
-            .setTimeoutMs((int) Math.max(1, Math.min(leftMs, Integer.MAX_VALUE)))
-            .build();
+    byte[] request =
+        FrameFormat.withNumber(call.request.toByteArray(), Request.CALL_FIELD_NUMBER, call.id);
+    request =
+        FrameFormat.withNumber(
+            request,
+            Request.TIMEOUT_MS_FIELD_NUMBER,
+            Math.max(1, Math.min(leftMs, Integer.MAX_VALUE)));
     context
         .writer
         .write(channel, FrameType.REQUEST, request, call.takePayload())

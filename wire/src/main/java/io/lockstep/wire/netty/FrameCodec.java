@@ -27,7 +27,7 @@ public final class FrameCodec {
     Check.that(excess == null, "a frame cannot hold a %s", excess);
     int total = FrameFormat.OVERHEAD_BYTES + message.getSerializedSize() + payload.sizeBytes();
     ByteBuf frame = Unpooled.buffer(total, total);
-    FrameFormat.writeHead(frame, typeOf(message), message, payload.sizeBytes());
+    FrameFormat.writeHead(frame, typeOf(message), message.toByteArray(), payload.sizeBytes());
     for (ByteBuffer bytes : payload.buffers()) {
       frame.writeBytes(bytes);
     }

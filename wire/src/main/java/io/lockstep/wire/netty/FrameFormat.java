@@ -1,12 +1,15 @@
 package io.lockstep.wire.netty;
 
 import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
+import io.lockstep.core.Check;
 import io.lockstep.core.Limits;
 import io.lockstep.wire.Payload;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
@@ -105,11 +108,12 @@ final class FrameFormat {
 
   /** Says which part is too large to be sent; null if none is. */
   static String excess(MessageLite header, Payload payload) {
-    if (header.getSerializedSize() > Limits.HEADER_BYTES_MAX) {
-      return "header of "
-          + header.getSerializedSize()
-          + " bytes, at most "
-          + Limits.HEADER_BYTES_MAX;
+    return excess(header.getSerializedSize(), payload);
+  }
+
+  static String excess(int headerBytes, Payload payload) {
+    if (headerBytes > Limits.HEADER_BYTES_MAX) {
+      return "header of " + headerBytes + " bytes, at most " + Limits.HEADER_BYTES_MAX;
     }
     if (payload.sizeBytes() > Limits.PAYLOAD_BYTES_MAX) {
       return "payload of " + payload.sizeBytes() + " bytes, at most " + Limits.PAYLOAD_BYTES_MAX;
@@ -117,15 +121,30 @@ final class FrameFormat {
     return null;
   }
 
+  /**
+   * An encoded message with a number, which is not negative, in this field. Of a field that occurs
+   * twice, Protobuf takes the last. A builder would copy the message, and measure it again.
+   */
+  static byte[] withNumber(byte[] message, int field, long number) {
+    int added = CodedOutputStream.computeUInt64Size(field, number);
+    byte[] longer = Arrays.copyOf(message, message.length + added);
+    try {
+      CodedOutputStream.newInstance(longer, message.length, added).writeUInt64(field, number);
+    } catch (IOException e) {
+      throw Check.unreachable("a field of %d bytes does not fit", added);
+    }
+    return longer;
+  }
+
   /** Puts prefix and header at the writer index of {@code out}. */
-  static void writeHead(ByteBuf out, FrameType type, MessageLite header, int payloadBytes) {
-    int headerBytes = header.getSerializedSize();
+  static void writeHead(ByteBuf out, FrameType type, byte[] header, int payloadBytes) {
+    int headerBytes = header.length;
     out.writeInt(OVERHEAD_BYTES + headerBytes + payloadBytes);
     out.writeShort(MAGIC);
     out.writeByte(VERSION);
     out.writeByte(type.number());
     out.writeInt(headerBytes);
     out.writeInt(0);
-    out.writeBytes(header.toByteArray());
+    out.writeBytes(header);
   }
 }

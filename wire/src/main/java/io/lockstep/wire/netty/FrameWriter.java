@@ -27,14 +27,17 @@ final class FrameWriter {
    * it is. A payload on the heap is copied into the frame, since the socket would have to copy it
    * anyway.
    */
-  ChannelFuture write(
-      ChannelOutboundInvoker out, FrameType type, MessageLite header, Payload payload) {
-    counters.onBytesOut(
-        FrameFormat.OVERHEAD_BYTES + header.getSerializedSize() + payload.sizeBytes());
+  ChannelFuture write(ChannelOutboundInvoker out, FrameType type, byte[] header, Payload payload) {
+    counters.onBytesOut(FrameFormat.OVERHEAD_BYTES + header.length + payload.sizeBytes());
     ByteBuffer[] bytes = payload.buffers();
     return isDirect(bytes)
         ? writeAside(out, type, header, payload, bytes)
         : writeInOne(out, type, header, payload, bytes);
+  }
+
+  ChannelFuture write(
+      ChannelOutboundInvoker out, FrameType type, MessageLite header, Payload payload) {
+    return write(out, type, header.toByteArray(), payload);
   }
 
   private static boolean isDirect(ByteBuffer[] bytes) {
@@ -49,11 +52,11 @@ final class FrameWriter {
   private static ChannelFuture writeInOne(
       ChannelOutboundInvoker out,
       FrameType type,
-      MessageLite header,
+      byte[] header,
       Payload payload,
       ByteBuffer[] bytes) {
     int size = payload.sizeBytes();
-    int total = FrameFormat.OVERHEAD_BYTES + header.getSerializedSize() + size;
+    int total = FrameFormat.OVERHEAD_BYTES + header.length + size;
     ByteBuf frame = allocate(total);
     if (frame == null) {
       return failed(out, payload);
@@ -72,10 +75,10 @@ final class FrameWriter {
   private static ChannelFuture writeAside(
       ChannelOutboundInvoker out,
       FrameType type,
-      MessageLite header,
+      byte[] header,
       Payload payload,
       ByteBuffer[] bytes) {
-    int headBytes = FrameFormat.PREFIX_BYTES + header.getSerializedSize();
+    int headBytes = FrameFormat.PREFIX_BYTES + header.length;
     ByteBuf around = allocate(headBytes + FrameFormat.CHECKSUM_BYTES);
     if (around == null) {
       return failed(out, payload);

@@ -406,25 +406,25 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   }
 
   @Override
-  public void answer(Reply reply, Payload payload, Reservation reserved) {
+  public void answer(long call, Reply reply, Payload payload, Reservation reserved) {
     if (ctx.executor().inEventLoop()) {
-      onAnswer(reply, payload, reserved);
+      onAnswer(call, reply, payload, reserved);
       return;
     }
     try {
-      ctx.executor().execute(() -> onAnswer(reply, payload, reserved));
+      ctx.executor().execute(() -> onAnswer(call, reply, payload, reserved));
     } catch (RejectedExecutionException e) {
       payload.release(); // The server is closed.
     }
   }
 
-  private void onAnswer(Reply reply, Payload payload, Reservation reserved) {
+  private void onAnswer(long call, Reply reply, Payload payload, Reservation reserved) {
     work.onAnswer();
     if (state == State.CLOSED || closeIfHalting()) {
       payload.release();
       work.onWritten(reserved);
     } else {
-      write(reply, payload)
+      write(call, reply, payload)
           .addListener(
               done -> {
                 work.onWritten(reserved);
@@ -438,17 +438,18 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     maybeFinish();
   }
 
-  private Future<Void> write(Reply reply, Payload payload) {
-    String excess = FrameFormat.excess(reply, payload);
+  private Future<Void> write(long call, Reply reply, Payload payload) {
+    byte[] header = FrameFormat.withNumber(reply.toByteArray(), Reply.CALL_FIELD_NUMBER, call);
+    String excess = FrameFormat.excess(header.length, payload);
     context.counters.onReply();
     if (excess == null) {
-      return context.writer.write(ctx, FrameType.REPLY, reply, payload);
+      return context.writer.write(ctx, FrameType.REPLY, header, payload);
     }
     payload.release();
     log.error("answer cannot be sent: {}", excess);
     Reply failure = Replies.failure(ErrorCode.IO_ERROR, "the answer is too large: " + excess);
     return context.writer.write(
-        ctx, FrameType.REPLY, failure.toBuilder().setCall(reply.getCall()).build(), Payload.EMPTY);
+        ctx, FrameType.REPLY, failure.toBuilder().setCall(call).build(), Payload.EMPTY);
   }
 
   // ---- a newer connection

@@ -15,7 +15,7 @@ final class ServerResponder implements Responder {
      *
      * @param reserved what the request has reserved
      */
-    void answer(Reply reply, Payload payload, Reservation reserved);
+    void answer(long call, Reply reply, Payload payload, Reservation reserved);
   }
 
   private final Answers answers;
@@ -34,7 +34,7 @@ final class ServerResponder implements Responder {
   @Override
   public void reply(Reply reply, Payload payload) {
     if (answered.compareAndSet(false, true)) {
-      answers.answer(reply.toBuilder().setCall(call).build(), payload, reserved);
+      answers.answer(call, reply, payload, reserved);
     } else {
       payload.release();
     }
