@@ -59,6 +59,7 @@ public final class SimDisk {
   private boolean damaged;
   private long byteNs;
   private long bytesRead;
+  private long syncs;
   private int syncFailures;
   private int rowFailures;
   private long operationsToCut = -1;
@@ -112,6 +113,11 @@ public final class SimDisk {
   /** Whether a file could ever not be opened or read. */
   public boolean hasRefusedFiles() {
     return !refused.isEmpty();
+  }
+
+  /** How often a file, a directory or the rows were synced so far. */
+  public long syncs() {
+    return syncs;
   }
 
   public int failedSyncs() {
@@ -311,6 +317,7 @@ public final class SimDisk {
 
   void onSync() throws IOException {
     onOperation();
+    syncs++;
     spend(syncNs / 2 + (long) (random.nextDouble() * syncNs));
   }
 
