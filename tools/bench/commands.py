@@ -1,5 +1,6 @@
 """Runs the commands of a measurement, so that each can clean up after an interruption."""
 
+import argparse
 import contextlib
 import os
 import shlex
@@ -60,3 +61,11 @@ def install_for(workloads: str) -> None:
     install("need has_fio fio")
     if {"all", "pgbench"} & set(workloads.split(",")):
         install("need has_postgres postgresql")
+
+
+def other_launcher(tree: str) -> list[str]:
+    """The command that runs the Lockstep of another source tree or package. With LOCKSTEP_DIST, it would run this build."""
+    program = Path(tree).resolve() / "lockstep"
+    if not program.is_file():
+        raise argparse.ArgumentTypeError(f"{tree} has no program lockstep; name the top of a source tree or package")
+    return ["env", "-u", "LOCKSTEP_DIST", str(program)]
