@@ -15,6 +15,9 @@ import java.util.UUID;
  */
 public record Disk(
     Place place, long usedBytes, boolean suspect, Map<Long, Replica> replicas, boolean failed) {
+  /** A daemon refuses a write that does not fit whole, so a full disk may report some room. */
+  private static final long FULL_BYTES = 4L << 20;
+
   public Disk(Place place, long usedBytes, boolean suspect, Map<Long, Replica> replicas) {
     this(place, usedBytes, suspect, replicas, false);
   }
@@ -67,6 +70,10 @@ public record Disk(
   /** Without the reserves, so a disk that refuses writes is 100 % full. */
   long sizeBytes() {
     return Math.max(1, usedBytes + place.freeBytes());
+  }
+
+  boolean isFull() {
+    return place.freeBytes() < FULL_BYTES;
   }
 
   Replica replica(long set) {

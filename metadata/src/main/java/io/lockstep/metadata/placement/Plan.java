@@ -9,7 +9,7 @@ import java.util.UUID;
  *
  * @param changes of the sets whose members are not as they should be, the most urgent first
  * @param heldBecause why no repair or move begins by itself; empty = they do
- * @param queuedMoves planned, but not begun
+ * @param queuedMoves not begun: those that are planned, and all others into a class
  * @param queuedBytes of those moves
  */
 public record Plan(List<Change> changes, String heldBecause, int queuedMoves, long queuedBytes) {

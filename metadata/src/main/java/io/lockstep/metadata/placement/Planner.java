@@ -43,6 +43,8 @@ public final class Planner {
 
   private record Route(UUID from, UUID to) {}
 
+  private record Replica(PlacedSet set, UUID daemon) {}
+
   private final PlacementRules rules;
   private final Failures failures = new Failures();
   private final Departures departures = new Departures();
@@ -78,8 +80,25 @@ public final class Planner {
     }
     moves = round.routes;
     departures.onPlanned(round.changes, joining.keySet());
-    long queuedBytes = queued.stream().mapToLong(move -> layout.bytes(move.set())).sum();
-    return new Plan(List.copyOf(round.changes), heldBecause, queued.size(), queuedBytes);
+    Set<Replica> waiting = waiting(layout, round.changes, queued);
+    long queuedBytes = waiting.stream().mapToLong(replica -> layout.bytes(replica.set())).sum();
+    return new Plan(List.copyOf(round.changes), heldBecause, waiting.size(), queuedBytes);
+  }
+
+  /** A round plans one move for each set, but all replicas outside their class have to follow. */
+  private static Set<Replica> waiting(
+      Layout layout, List<Plan.Change> begun, List<Balance.Move> queued) {
+    Set<Replica> waiting = new HashSet<>();
+    queued.forEach(move -> waiting.add(new Replica(move.set(), move.from().daemon())));
+    for (PlacedSet set : layout.sets()) {
+      layout.places(set).stream()
+          .filter(place -> !set.belongsOn(place))
+          .forEach(place -> waiting.add(new Replica(set, place.daemon())));
+    }
+    for (Plan.Change change : begun) {
+      change.leaving().forEach(daemon -> waiting.remove(new Replica(change.set(), daemon)));
+    }
+    return waiting;
   }
 
   /** Machines that were given up or replaced do not count. */
@@ -241,7 +260,7 @@ public final class Planner {
     private boolean lacksCopy(PlacedSet set) {
       Set<UUID> failed = new HashSet<>(retiring(set));
       layout.sources(set).forEach(member -> failed.remove(member.daemon()));
-      failed.addAll(overdue(set));
+      overdue(set).stream().filter(daemon -> !onlyLacksRoom(set, daemon)).forEach(failed::add);
       long machines =
           layout.places(set).stream()
               .filter(place -> !failed.contains(place.daemon()))
@@ -249,6 +268,17 @@ public final class Planner {
               .distinct()
               .count();
       return machines < set.replicas();
+    }
+
+    /** Such a replica heals when its class has room again. A full class must not fill another. */
+    private boolean onlyLacksRoom(PlacedSet set, UUID daemon) {
+      Disk disk = layout.disk(daemon);
+      return disk != null
+          && disk.isFull()
+          && set.belongsOn(disk.place())
+          && disk.place().heard()
+          && !disk.failed()
+          && !disk.replica(set.id()).lost();
     }
 
     /** Chooses among the disks for one set. */

@@ -2,9 +2,11 @@ package io.lockstep.metadata.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import java.util.List;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** Three machines have an SSD each (0 to 2), and a hard disk (3 to 5). The volume wants SSDs. */
@@ -54,6 +56,52 @@ class ClassMovesTest {
     assertEndsOn(set, 1, 2, 3);
     cluster.add("m0", 100).diskClass = "ssd";
     assertEndsOn(set, 1, 2, 7);
+  }
+
+  private long dropOutOfFullDisk() {
+    long set = cluster.addSet(20, 0, 1, 2);
+    long foreignFiles = -1;
+    cluster.nodes.get(0).replicas.put(foreignFiles, 80 * ModelCluster.GIB - 4096);
+    cluster.mode(set, 0, MemberMode.ERR);
+    return set;
+  }
+
+  @Test
+  void replicaOnAFullDiskWaitsForRoomInItsClass() {
+    long set = dropOutOfFullDisk();
+    assertEndsOn(set, 0, 1, 2);
+    assertThat(cluster.plan.changes().get(0).step()).isEqualTo(PlacementRules.noRoomIn("ssd"));
+    cluster.add("m0", 100).diskClass = "ssd";
+    assertEndsOn(set, 1, 2, 6);
+  }
+
+  @Test
+  void repairBorrowsForAFullDiskThatIsAlsoBrokenOrBorrowed() {
+    List<Consumer<ModelCluster.Node>> faults =
+        List.of(
+            node -> node.heard = false,
+            node -> node.failed = true,
+            node -> node.lost = true,
+            node -> node.diskClass = "hdd");
+    for (Consumer<ModelCluster.Node> fault : faults) {
+      ClassMovesTest scene = new ClassMovesTest();
+      long set = scene.dropOutOfFullDisk();
+      fault.accept(scene.cluster.nodes.get(0));
+      scene.assertEndsOn(set, 1, 2, 3);
+    }
+  }
+
+  @Test
+  void everyReplicaOutsideItsClassCountsAsAMove() {
+    for (int i = 0; i < 9; i++) {
+      cluster.addSet(10, 3, 4, 5);
+    }
+    cluster.pass(1);
+    int waiting = 27 - cluster.joins.size();
+    assertThat(cluster.plan.queuedMoves()).isEqualTo(waiting);
+    assertThat(cluster.plan.queuedBytes()).isEqualTo(10 * ModelCluster.GIB * waiting);
+    cluster.pass(300);
+    assertThat(cluster.plan.queuedMoves()).isZero();
   }
 
   @Test
@@ -115,6 +163,8 @@ class ClassMovesTest {
             () ->
                 new ClassMovesTest()
                     .drainBorrowsNothingThoughAnotherDiskRebootsAndASuccessorIsNamed());
+    Patch.of(Planner.class, "!onlyLacksRoom(set, daemon)", "true")
+        .assertCaughtBy(() -> new ClassMovesTest().replicaOnAFullDiskWaitsForRoomInItsClass());
     Patch.of(Layout.class, "!set.belongsOn(disk.place())", "false")
         .assertCaughtBy(() -> new ClassMovesTest().repairPrefersItsClassToAnEmptierDisk());
   }
