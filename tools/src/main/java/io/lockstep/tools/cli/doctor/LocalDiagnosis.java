@@ -157,7 +157,7 @@ public final class LocalDiagnosis {
               finding.about(),
               row.state(),
               down,
-              Remedies.here(directory),
+              remedies(role, directory, cluster),
               cluster == null ? LastCopies.UNKNOWN : ClusterViews.lastCopies(cluster));
     }
     if (directory.disks().isMissing(role)) {
@@ -165,10 +165,8 @@ public final class LocalDiagnosis {
       return finding
           .because("its disk " + disk + " is not mounted, or has lost its data")
           .after(
-              "for a new disk there: lockstep storage add "
-                  + Shell.quote(disk)
-                  + " --dir "
-                  + Shell.quote(directory.top())
+              "for a new disk there: "
+                  + remedies(role, directory, cluster).storageAdd(disk.toString())
                   + "; otherwise mount it, then");
     }
     if (row.state() == ProcessState.STARTING
@@ -204,6 +202,23 @@ public final class LocalDiagnosis {
             .because("a service manager ran it, whose journal has its last words")
             .after(BY_SYSTEMD)
         : ended(finding, tail(directory.errorFile(role)), tail(directory.logFile(role)));
+  }
+
+  /** The master's class goes first, because {@code storage set} changes only that. */
+  private static Remedies remedies(
+      String role, ClusterDirectory directory, ClusterViews.@Nullable StatusView cluster)
+      throws UserError, IOException {
+    String name = name(role, directory);
+    String diskClass = directory.disks().classes().of(role);
+    if (cluster != null) {
+      diskClass =
+          cluster.daemons().stream()
+              .filter(daemon -> daemon.name().equals(name))
+              .map(ClusterViews.DaemonView::diskClass)
+              .findFirst()
+              .orElse(diskClass);
+    }
+    return Remedies.here(directory).inClass(diskClass);
   }
 
   /** The name by which the master knows the process. */

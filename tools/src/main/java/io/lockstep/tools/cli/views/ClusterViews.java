@@ -128,7 +128,7 @@ public final class ClusterViews {
                 daemon.name(),
                 daemon.state(),
                 daemon.down(),
-                Remedies.on(daemon.machine(), view.leader()),
+                Remedies.on(daemon.machine(), view.leader()).inClass(daemon.diskClass()),
                 lastCopies(view)));
       } else if (daemon.state() != ProcessState.RUNNING) {
         String next =
@@ -141,7 +141,9 @@ public final class ClusterViews {
                 DaemonWarnings.disk(daemon.name()),
                 "is full",
                 "only the 64 MiB are left that deleting needs, so its replicas take no more writes",
-                Remedies.on(daemon.machine(), view.leader()).forFullDaemon()));
+                Remedies.on(daemon.machine(), view.leader())
+                    .inClass(daemon.diskClass())
+                    .forFullDaemon()));
       }
     }
     for (MountView mount : view.mounts()) {

@@ -112,6 +112,6 @@ public final class DaemonWarnings {
   }
 
   private static Remedies remedies(DaemonRow row, ClusterStatusReply status) {
-    return Remedies.on(row.getMachine(), status.getLeader());
+    return Remedies.on(row.getMachine(), status.getLeader()).inClass(row.getDiskClass());
   }
 }

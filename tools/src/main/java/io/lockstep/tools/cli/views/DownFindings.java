@@ -23,7 +23,7 @@ public final class DownFindings {
                     Words.name(row.getName(), row.getDaemon()),
                     ProcessState.DEAD,
                     DownView.of(row.getDown()),
-                    Remedies.on(row.getMachine(), status.getLeader()),
+                    Remedies.on(row.getMachine(), status.getLeader()).inClass(row.getDiskClass()),
                     last))
         .toList();
   }

@@ -25,8 +25,13 @@ import java.util.stream.Collectors;
  *
  * @param machine its name; empty if the processes are those of a quickstart or were started by hand
  * @param directory of its processes, if they run here
+ * @param diskClass that a new disk should get; empty = none
  */
-public record Remedies(String machine, Optional<ClusterDirectory> directory) {
+public record Remedies(String machine, Optional<ClusterDirectory> directory, String diskClass) {
+  public Remedies(String machine, Optional<ClusterDirectory> directory) {
+    this(machine, directory, "");
+  }
+
   public static Remedies here(ClusterDirectory directory) throws UserError {
     return new Remedies(
         directory.isMachine() ? MachineFile.read(directory.machineFile()).name() : "",
@@ -47,6 +52,17 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
       // This machine's directory cannot be read: the commands go without it.
     }
     return new Remedies(machine, Optional.empty());
+  }
+
+  /** The same for a disk of this class. */
+  public Remedies inClass(String name) {
+    return new Remedies(machine, directory, name);
+  }
+
+  /** The command that adds the disk which is mounted there. */
+  public String storageAdd(String disk) {
+    return command(
+        "storage add " + Shell.quote(diskClass.isEmpty() ? disk : disk + ":" + diskClass));
   }
 
   /** The master of a machine that has joined has the name of that machine. */
@@ -176,13 +192,13 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
         ? otherwise
         : where()
             + "look at dmesg; if the disk is bad, mount a new one at DIR, then: "
-            + command("storage add DIR")
+            + storageAdd("DIR")
             + "; then: "
             + command("storage drain " + Shell.quote(name));
   }
 
   private String addDisk() {
-    return (machine.isEmpty() ? "add it: " : where()) + command("storage add DIR");
+    return (machine.isEmpty() ? "add it: " : where()) + storageAdd("DIR");
   }
 
   /** Names the machines on which a new disk could take the replica that has no room. */
@@ -238,9 +254,11 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
 
   private String replace(String name) {
     return isByHand()
-        ? "start the daemon with an empty directory on a new one, then: lockstep doctor"
+        ? "start the daemon with an empty directory on a new one"
+            + (diskClass.isEmpty() ? "" : " and --class " + diskClass)
+            + ", then: lockstep doctor"
         : "mount a new one at DIR, then: "
-            + command("storage add DIR")
+            + storageAdd("DIR")
             + "; then: "
             + command("storage remove --gone " + Shell.quote(name));
   }
@@ -248,7 +266,7 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory) {
   /** The daemon of an added disk does not start without its directory. */
   private String startEmpty(String data) {
     return isAdded(data) && !isByHand()
-        ? command("storage add " + Shell.quote(Path.of(data).getParent()))
+        ? storageAdd(String.valueOf(Path.of(data).getParent()))
         : start();
   }
 

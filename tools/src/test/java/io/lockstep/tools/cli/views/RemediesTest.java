@@ -40,6 +40,16 @@ class RemediesTest {
   }
 
   @Test
+  void newDiskGetsTheClassOfTheOldOne() {
+    DownReason.Builder down =
+        daemon("oak").setDiskClass("ssd").getDownBuilder().setText("it fails");
+    down.setKind(DownReason.Kind.DISK_FAILED).setDirectory("/mnt/a b/lockstep");
+    assertThat(advice()).contains("lockstep storage add DIR:ssd;");
+    down.setKind(DownReason.Kind.DAMAGED);
+    assertThat(advice()).contains("lockstep storage add '/mnt/a b:ssd';");
+  }
+
+  @Test
   void newDiskIsAdvisedOnlyWhereNoReplicaStays() {
     SetConfigMessage.Builder set = status.addVolumesBuilder().addSetsBuilder();
     Stream.of("oak", "elm", "ash")
