@@ -66,11 +66,13 @@ class CommitStepsTest extends BehindCase {
   @Test
   void sqliteCommit() {
     assertEachCosts(
-        "{CREATE_INODE=1, REMOVE_ENTRY=1, SYNC_OBJECTS=3, WRITE_OBJECT=9}, 2 entries, 17 flushes",
+        "{CREATE_INODE=1, REMOVE_ENTRY=1, WRITE_OBJECT=9}, 2 entries, 17 flushes",
         () -> {
           Files.Created journal = create(OTHER);
           long inode = journal.attributes().getInode();
           first.vfs().setAttributes(ROOT, inode, new AttributeChange().uid(0).gid(0));
+          // A real program is slower than the agent, which sends what is buffered after a chown.
+          cluster.fibers().sleep(SECOND_NS / 1000);
           writeAndSync(journal.handle(), 0, 512 + 2 * (PAGE_BYTES + 8));
           first.vfs().fsyncDirectory(directory);
           writeAndSync(journal.handle(), 0, 12);
