@@ -3,6 +3,7 @@ package io.lockstep.simulation.disk;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.storage.store.LayerRules;
 import java.nio.file.Path;
 import java.util.List;
@@ -21,6 +22,11 @@ public class SimLayerRules extends LayerRules {
   @Override
   protected int copiedBlocksMax() {
     return copiedBlocksMax;
+  }
+
+  @Override
+  protected InlineLimits inlineLimits() {
+    return InlineLimits.NO_ROOM;
   }
 
   /** Both ways of copying occur. */

@@ -25,6 +25,11 @@ public final class DaemonCounters {
 
   DaemonCounters() {}
 
+  public void onWrite(long bytes) {
+    writes.increment();
+    writeBytes.add(bytes);
+  }
+
   /** Name to value, for metrics and status. */
   public Map<String, Long> snapshot() {
     Map<String, Long> values = new LinkedHashMap<>();

@@ -234,7 +234,8 @@ final class ReplicaKeeper {
         && Files.exists(context.directories().directory(set))) {
       there.lose("the replica is being put aside");
       puttingAside.add(set);
-      context.onIo(() -> putAside(record, onDone));
+      // Behind the barrier, no disk agent stores or writes out an inline object of the replica.
+      EpochBarrier.run(context, disk -> {}, () -> context.onIo(() -> putAside(record, onDone)));
     } else {
       remove(record, onDone);
     }
@@ -268,6 +269,7 @@ final class ReplicaKeeper {
   private void putAside(ReplicaRecord record, BiConsumer<ErrorCode, String> onDone) {
     long set = record.set();
     try {
+      context.layers().inline().export(set, context.directories());
       new ExtentList(context.layers(), context.directories(), set).write();
       quarantine.take(context.directories().directory(set), "its set has gone on without it");
       context.toControl(() -> remove(record, onDone));
@@ -283,6 +285,7 @@ final class ReplicaKeeper {
     try {
       context.directories().delete(set);
       context.db().removeReplica(set);
+      context.layers().inline().onReplicaRemoved(set);
     } catch (IOException e) {
       code = ErrorCode.IO_ERROR;
       message = IoReason.withFile(e);

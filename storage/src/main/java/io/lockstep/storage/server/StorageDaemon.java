@@ -31,6 +31,7 @@ import io.lockstep.storage.server.replicas.SpaceGauge;
 import io.lockstep.storage.server.replicas.StampKeeper;
 import io.lockstep.storage.store.BufferPool;
 import io.lockstep.storage.store.DiskSpace;
+import io.lockstep.storage.store.InlineRows;
 import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ObjectTable;
@@ -135,7 +136,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.replicas = new ReplicaKeeper(context, rules, quarantine);
     this.stamps = new StampKeeper(context);
     configs.whenRenumbered(replicas::onRenumbered);
-    this.listings = new Listings(context.db(), context.directories());
+    this.listings = new Listings(context.db(), context.directories(), context.layers().inline());
     this.dispatch = new RequestDispatch(context, listings);
     this.staleMarks = new StaleMarks(context);
     this.census = new Census(context);
@@ -209,7 +210,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       db = new ReplicaDb(parts.rows().open(options.directory().resolve("db")));
       ReplicaDirectory directories = new ReplicaDirectory(options.directory(), data.daemon());
       Layers layers = new Layers(db, directories, parts.layerRules());
-      DiskSpace space = new DiskSpace(options.directory(), options.reserveBytes());
+      DiskSpace space = new DiskSpace(options.directory(), options.reserveBytes(), layers.inline());
       DaemonCounters counters = new DaemonCounters();
       Map<Long, Replica> live = new ConcurrentHashMap<>();
       DiskAgent.Tools tools =
@@ -248,6 +249,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       StorageDaemon daemon = new StorageDaemon(context, agents, parts.replicaRules(), onFatal);
       daemon.stamps.open();
       daemon.replicas.open();
+      daemon.openInline();
       daemon.census.open();
       disks.forEach(disk -> disk.syncTogetherOn(directories.root()));
       disks.forEach(disk -> disk.prefetchOn(agents.readers()));
@@ -262,6 +264,12 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
         closeStore(db, data);
       }
     }
+  }
+
+  private void openInline() throws IOException {
+    InlineRows rows = context.layers().inline();
+    rows.open(clock());
+    rows.keys().forEach(key -> context.disk(key.inode()).inline().adopt(key));
   }
 
   private static void closeStore(ReplicaDb db, StorageDirectory data) {

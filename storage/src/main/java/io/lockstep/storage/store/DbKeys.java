@@ -18,6 +18,7 @@ import java.util.List;
  * 'M' u64 set  u64 inode                           there are marks: the index of 'O'
  * 'S' u64 set  u64 inode  u32 layer  u32 group     checksums (BlockSums)
  * 'A' u64 set  u64 inode                           what fallocate has reserved (ReservedSpace); level 3
+ * 'I' u64 set  u64 inode                           the bytes of an inline object (InlineRows); level 4
  * 'L' u64 set  u64 inode                           header of a block map (MapFormat)
  * 'B' u64 set  u64 inode  u32 group                group of a block map (MapFormat)
  * 'F' u64 set  u64 family  u64 inode               the object is in the family: the index of 'L'
@@ -44,6 +45,7 @@ final class DbKeys {
   static final byte MARKED = 'M';
   static final byte SUMS = 'S';
   static final byte RESERVED = 'A';
+  static final byte INLINE = 'I';
   static final byte LAYERED = 'L';
   static final byte MAP = 'B';
   static final byte FAMILY = 'F';
@@ -56,7 +58,7 @@ final class DbKeys {
   static final byte NOTHING = 'W';
 
   /** The kinds of rows that objects have and never share. */
-  static final List<Byte> OF_OBJECTS = List.of(MARKS, MARKED, LAYERED, FAMILY, RESERVED);
+  static final List<Byte> OF_OBJECTS = List.of(MARKS, MARKED, LAYERED, FAMILY, RESERVED, INLINE);
 
   private static final int HEAD_LAYER = 0;
 

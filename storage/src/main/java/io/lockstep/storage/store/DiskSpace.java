@@ -6,6 +6,7 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 
 /**
  * Tells how much disk space is free. Asks the disk at intervals and estimates in between. Keeps a
@@ -51,12 +52,23 @@ public final class DiskSpace {
   private boolean asked;
 
   public DiskSpace(Path directory, long reserveBytes) throws IOException {
+    this(directory, reserveBytes, () -> 0, () -> 0);
+  }
+
+  /** The files that inline objects will need count as taken (P35). */
+  public DiskSpace(Path directory, long reserveBytes, InlineRows inline) throws IOException {
+    this(directory, reserveBytes, inline::totalBytes, inline::count);
+  }
+
+  private DiskSpace(
+      Path directory, long reserveBytes, LongSupplier promisedBytes, LongSupplier promisedInodes)
+      throws IOException {
     FileStore store = Files.getFileStore(directory);
     this.probe =
         new Probe() {
           @Override
           public long freeBytes() throws IOException {
-            return store.getUsableSpace();
+            return store.getUsableSpace() - promisedBytes.getAsLong();
           }
 
           @Override
@@ -69,7 +81,7 @@ public final class DiskSpace {
             return store.getTotalSpace();
           }
         };
-    this.inodes = InodeSpace.of(directory, store);
+    this.inodes = InodeSpace.of(directory, store).without(promisedInodes);
     this.capacityBytes = store.getTotalSpace();
     this.reserveBytes = reserveBytes;
   }

@@ -8,6 +8,7 @@ import java.nio.file.FileStore;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import jnr.ffi.LibraryLoader;
 import org.slf4j.Logger;
@@ -92,6 +93,21 @@ public final class InodeSpace {
     } catch (IOException | UnsupportedOperationException e) {
       return Count.UNLIMITED;
     }
+  }
+
+  /** The same disk, with so many fewer free inodes. */
+  InodeSpace without(LongSupplier promised) {
+    return new InodeSpace(
+        () -> {
+          Count now = probe.get();
+          return new Count(now.total, Math.max(0, now.free - promised.getAsLong()));
+        },
+        disk);
+  }
+
+  public boolean hasRoom(int files) {
+    Count now = probe.get();
+    return now.total == 0 || now.free >= now.reserve() + files;
   }
 
   /** All inodes, and those that clients may still use. */

@@ -33,6 +33,10 @@ public class LayerRules {
     return 256 << 20;
   }
 
+  protected InlineLimits inlineLimits() {
+    return InlineLimits.PRODUCTION;
+  }
+
   /** Whether a lender stores its newest checksums before it lends their rows. */
   protected boolean storesSumsBeforeLending() {
     return true;

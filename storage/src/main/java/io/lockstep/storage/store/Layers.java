@@ -36,6 +36,7 @@ public final class Layers {
   private static final Logger LOG = LoggerFactory.getLogger(Layers.class);
 
   private final ReplicaDb db;
+  private final InlineRows inline;
   private final ReplicaDirectory directories;
   private final LayerRules rules;
   private final Loans<Family> loans = new Loans<>();
@@ -54,6 +55,7 @@ public final class Layers {
   public Layers(ReplicaDb db, ReplicaDirectory directories, LayerRules rules)
       throws IOException, Outcome {
     this.db = db;
+    this.inline = new InlineRows(db, rules.inlineLimits());
     this.directories = directories;
     this.rules = rules;
     this.series = db.layerSeries() + 1;
@@ -115,6 +117,10 @@ public final class Layers {
     }
     known.forEach(this::onReleased);
     return unknown;
+  }
+
+  public InlineRows inline() {
+    return inline;
   }
 
   /** Called before any object is used: the former run may have stored a map and not synced it. */

@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The layer of a block cannot be found: its file is missing or cut, or the row of the map that
- * names it is damaged. The object must be copied from another member. Immutable.
+ * names it is damaged. The same goes for the row of an inline object. The object must be copied
+ * from another member. Immutable.
  */
 final class LostLayer extends IOException {
   private static final long serialVersionUID = 1;

@@ -154,9 +154,8 @@ public final class ObjectAudit {
       // A freeze that failed may have left no head. A heal must not take that for an empty object.
       backing.checkUsable();
     }
-    try (FileChannel channel = FileChannel.open(backing.path(), StandardOpenOption.READ)) {
-      ObjectBytes found = backing.withLayers(ObjectFile.of(channel));
-      return checks.hash(found::readSome, found.size(), offset, blocks, visitor);
+    try {
+      return onDisk(found -> checks.hash(found::readSome, found.size(), offset, blocks, visitor));
     } catch (LostLayer e) {
       throw backing.onLost(e);
     } catch (NoSuchFileException e) {
@@ -223,10 +222,24 @@ public final class ObjectAudit {
   /** One block as it is on the disk, whatever the state of the copy. Nothing verifies it. */
   public byte[] uncheckedBlock(long offset) throws IOException {
     ByteBuffer block = ByteBuffer.allocate(BLOCK);
-    try (FileChannel channel = FileChannel.open(backing.path(), StandardOpenOption.READ)) {
-      backing.withLayers(ObjectFile.of(channel)).read(block, offset);
+    return onDisk(
+        found -> {
+          found.read(block, offset);
+          return Arrays.copyOf(block.array(), block.position());
+        });
+  }
+
+  private interface Look<T, E extends Exception> {
+    T at(ObjectBytes found) throws IOException, E;
+  }
+
+  private <T, E extends Exception> T onDisk(Look<T, E> look) throws IOException, E {
+    if (backing.inline() != null) {
+      return look.at(backing.inline());
     }
-    return Arrays.copyOf(block.array(), block.position());
+    try (FileChannel channel = FileChannel.open(backing.path(), StandardOpenOption.READ)) {
+      return look.at(backing.withLayers(ObjectFile.of(channel)));
+    }
   }
 
   /**

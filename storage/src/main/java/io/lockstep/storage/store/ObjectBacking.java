@@ -1,15 +1,18 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.core.Check;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.store.BlockMap.Run;
 import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * Knows nothing of marks and checksums.
  *
  * <p>An object is one plain file until it lends or borrows blocks ({@link Loan}). From then on it
- * has a {@link BlockMap}, and its file is only its head layer.
+ * has a {@link BlockMap}, and its file is only its head layer. A new small object may begin without
+ * a file, as {@link InlineBytes}.
  *
  * <p>Confined to the disk agent of the object.
  */
@@ -51,6 +55,7 @@ final class ObjectBacking {
 
   private @Nullable ObjectFile file;
   private @Nullable BlockMap map;
+  private @Nullable InlineBytes inline;
   private @Nullable LostLayer lostLayer;
   private long size;
   private boolean exists;
@@ -85,8 +90,9 @@ final class ObjectBacking {
     this.layers = layers;
     this.map = map;
     this.owner = owner;
-    this.exists = Files.exists(path);
-    this.size = exists ? Files.size(path) : 0;
+    findRow();
+    this.exists = isOnDisk();
+    this.size = exists ? sizeOnDisk() : 0;
     this.syncedSize = size;
   }
 
@@ -95,6 +101,7 @@ final class ObjectBacking {
   }
 
   Path path() {
+    Check.that(inline == null, "object %s is inline, so its file means nothing", key);
     return path;
   }
 
@@ -132,6 +139,9 @@ final class ObjectBacking {
   }
 
   long modifiedNs() {
+    if (inline != null) {
+      return inline.modifiedNs();
+    }
     try {
       return exists ? Files.getLastModifiedTime(path).to(TimeUnit.NANOSECONDS) : 0;
     } catch (IOException e) {
@@ -146,6 +156,7 @@ final class ObjectBacking {
     if (!exists) {
       return;
     }
+    writeOut();
     long end = to >= size ? Convert.wholeBlocks(size) : to - to % BLOCK;
     if (map != null) {
       try {
@@ -159,6 +170,9 @@ final class ObjectBacking {
   }
 
   long seek(long offset, boolean hole) throws Outcome {
+    if (inline != null) {
+      return hole ? Math.max(offset, size) : offset < size ? offset : Holes.NONE;
+    }
     try {
       if (map != null) {
         return new LayeredHoles(map, layers, path, size).next(offset, hole);
@@ -213,6 +227,9 @@ final class ObjectBacking {
       return null;
     }
     Path directory = path.getParent();
+    if (inline != null) {
+      return new ObjectSync(layers.db(), directory, changes);
+    }
     try {
       if (!exists) {
         // A crash in a truncation to 0 may have left the map without its head.
@@ -254,11 +271,105 @@ final class ObjectBacking {
     entryUnsynced &= !sync.entry || sync.changes < created;
   }
 
+  // ---- inline objects (P35)
+
+  private void findRow() {
+    inline = layers.inline().stat(key) == null ? null : new InlineBytes(layers.inline(), key);
+  }
+
+  private boolean isOnDisk() {
+    return inline != null || Files.exists(path);
+  }
+
+  private long sizeOnDisk() throws IOException {
+    return inline != null ? inline.size() : Files.size(path);
+  }
+
+  /** Null unless the object is inline. */
+  @Nullable ObjectBytes inline() {
+    return inline;
+  }
+
+  void onBornInline() {
+    findRow();
+    exists = true;
+    size = inline.size();
+  }
+
+  /** Null unless the object is inline. A failure leaves the object as it was. */
+  @Nullable InlineDraft newDraft() throws Outcome {
+    if (inline == null) {
+      return null;
+    }
+    entryUnsynced = true;
+    try {
+      return inline.newDraft(path);
+    } catch (LostLayer e) {
+      throw onLost(e);
+    } catch (IOException e) {
+      throw failed(e);
+    }
+  }
+
+  boolean isIn(InlineDraft draft) {
+    return inline != null && inline.isIn(draft);
+  }
+
+  /** The durable file is the object now. */
+  void onRowRemoved() {
+    inline = null;
+    entryUnsynced = false;
+  }
+
+  /** Makes an inline object a file at once. The disk agent waits for three syncs. */
+  void writeOut() throws Outcome {
+    try (InlineDraft draft = newDraft()) {
+      if (draft != null) {
+        RareBranch.INLINE_WRITTEN_OUT_AT_ONCE.reach();
+        draft.sync();
+        removeRow();
+      }
+    } catch (IOException e) {
+      throw failed(e);
+    }
+  }
+
+  private void removeRow() throws IOException {
+    if (inline != null) {
+      layers.inline().remove(List.of(key), /* durably= */ !owner.isDeleted());
+      onRowRemoved();
+      lostLayer = null;
+    }
+  }
+
+  /**
+   * A draft goes first. Without the row it would pass for the object, unless that has a tombstone.
+   */
+  private void deleteInline() throws IOException {
+    if (Files.deleteIfExists(path) || entryUnsynced) {
+      changes++;
+      if (!owner.isDeleted()) {
+        DurableFiles.sync(path.getParent());
+      }
+    }
+    removeRow();
+  }
+
   // ---- the file and its map
 
-  /** Opens the object, and creates its file if there is none. */
+  /** Opens the object to read or overwrite its bytes, and creates its file if it has no bytes. */
   ObjectBytes bytes() throws IOException, Outcome {
-    return withLayers(file());
+    checkUsable();
+    return inline != null ? inline : withLayers(file());
+  }
+
+  /** The same for a change of this range, which may lie behind the end. */
+  ObjectBytes bytesToChange(long offset, long end) throws IOException, Outcome {
+    checkUsable();
+    if (inline != null && !inline.takes(offset, end)) {
+      writeOut();
+    }
+    return bytes();
   }
 
   ObjectBytes withLayers(ObjectFile head) {
@@ -304,7 +415,8 @@ final class ObjectBacking {
   }
 
   /** The map; for a plain object a new one, which is neither set nor stored. */
-  BlockMap mapOrNew(long family) throws IOException {
+  BlockMap mapOrNew(long family) throws IOException, Outcome {
+    writeOut();
     return map != null
         ? map
         : BlockMap.create(
@@ -331,7 +443,8 @@ final class ObjectBacking {
   }
 
   boolean isSlowToCut(long newSize) throws IOException {
-    return size - newSize > layers.rules().freedAtOnceBytesMax()
+    return inline == null
+        && size - newSize > layers.rules().freedAtOnceBytesMax()
         && layers.isSlowToFree(path, newSize);
   }
 
@@ -362,8 +475,11 @@ final class ObjectBacking {
 
   void deleteFile() throws Outcome {
     closeFile();
+    boolean hadFile = inline == null;
     try {
-      if (isSlowToCut(0)) {
+      if (!hadFile) {
+        deleteInline();
+      } else if (isSlowToCut(0)) {
         layers.trash().take(path, layers.newNumber());
       } else {
         Files.deleteIfExists(path);
@@ -374,7 +490,9 @@ final class ObjectBacking {
     }
     exists = false;
     size = 0;
-    resized = ++changes;
+    if (hadFile) {
+      resized = ++changes;
+    }
   }
 
   /** Puts a whole file in the place of head and layers. {@link #refresh} must follow. */
@@ -384,6 +502,7 @@ final class ObjectBacking {
       Files.createDirectories(path.getParent());
       DurableFiles.move(other, path);
       removeMap();
+      removeRow();
     } catch (IOException e) {
       throw failed(e);
     }
@@ -401,8 +520,8 @@ final class ObjectBacking {
   /** Reads size and map from the disk again. No change may be under way. */
   void refresh() throws Outcome {
     try {
-      boolean there = Files.exists(path);
-      long found = there ? Files.size(path) : 0;
+      boolean there = isOnDisk();
+      long found = there ? sizeOnDisk() : 0;
       if (there != exists || found != size) {
         closeFile();
         exists = there;
@@ -429,7 +548,7 @@ final class ObjectBacking {
 
   /** Releases the file, because the object leaves the memory. */
   void drop() {
-    if (map != null) {
+    if (map != null || inline != null) {
       // A sync under way must not store rows for a replica that is gone.
       failure = "it was deleted";
     }
@@ -476,7 +595,7 @@ final class ObjectBacking {
 
   boolean isUnusable() {
     try {
-      if (Files.exists(path)) {
+      if (inline == null && Files.exists(path)) {
         ObjectFile.open(path).letGo();
       }
       return lostLayer != null;
@@ -490,8 +609,8 @@ final class ObjectBacking {
     closeFile();
     try {
       map = layers.load(key);
-      exists = Files.exists(path);
-      setSize(exists ? Files.size(path) : 0);
+      exists = isOnDisk();
+      setSize(exists ? sizeOnDisk() : 0);
     } catch (IOException e) {
       throw failed(e);
     }

@@ -13,6 +13,9 @@ public final class ObjectSync {
   private final @Nullable ObjectFile file;
   private final Path directory;
 
+  /** Null unless the bytes are in this database. */
+  private final @Nullable ReplicaDb db;
+
   /** The map to store afterwards; null if there is none, or it has not changed. */
   final @Nullable BlockMap map;
 
@@ -25,6 +28,17 @@ public final class ObjectSync {
   /** How many changes the object had when the sync began. */
   final long changes;
 
+  /** For an inline object, whose row also has its time. */
+  ObjectSync(ReplicaDb db, Path directory, long changes) {
+    this.db = db;
+    this.file = null;
+    this.map = null;
+    this.directory = directory;
+    this.times = true;
+    this.entry = false;
+    this.changes = changes;
+  }
+
   ObjectSync(
       @Nullable ObjectFile file,
       @Nullable BlockMap map,
@@ -32,6 +46,7 @@ public final class ObjectSync {
       boolean times,
       boolean entry,
       long changes) {
+    this.db = null;
     this.file = file;
     this.map = map;
     this.directory = directory;
@@ -45,6 +60,11 @@ public final class ObjectSync {
     return map != null;
   }
 
+  /** Whether a sync of the whole disk does all that this one would. */
+  public boolean isOnlyOfFiles() {
+    return map == null && db == null;
+  }
+
   /** Releases the file. A sync that never ran needs no other end. */
   public void release() {
     if (file != null) {
@@ -54,6 +74,9 @@ public final class ObjectSync {
 
   /** Blocks; runs on any thread. */
   public void run() throws IOException {
+    if (db != null) {
+      db.sync();
+    }
     if (file != null) {
       file.sync(times);
     }

@@ -10,7 +10,6 @@ import io.lockstep.storage.marks.Regions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -119,7 +118,7 @@ public final class ObjectTable {
 
   /** Puts the file of a stopped object aside, and begins the object anew. */
   public void replace(StoredObject object) throws IOException, Outcome {
-    if (Files.exists(path(object.key()))) {
+    if (object.tryProvideFile()) {
       whenUnusable.putAside(object.key());
     }
     object.renew();
@@ -163,7 +162,10 @@ public final class ObjectTable {
    */
   private void maybeDropPages(StoredObject loaded) {
     ObjectMarks marks = loaded.marks();
-    if (marks.isSettled() || marks.copy().isUntrusted() || !loaded.exists()) {
+    if (marks.isSettled()
+        || marks.copy().isUntrusted()
+        || !loaded.exists()
+        || loaded.backing().inline() != null) {
       return;
     }
     try {

@@ -44,6 +44,9 @@ public final class OccupiedBlocks {
   public Total total() {
     long end = Convert.wholeBlocks(backing.size());
     long all = end + reserved.bytesWithin(new Range(end, Long.MAX_VALUE));
+    if (backing.inline() != null) {
+      return new Total(all, false);
+    }
     try (FileExtents disk = new FileExtents(TOTAL_RANGES_MAX)) {
       RangeSet found = new RangeSet();
       for (Map.Entry<Path, RangeSet> file : files(Range.ALL, TOTAL_RANGES_MAX).entrySet()) {
@@ -68,6 +71,9 @@ public final class OccupiedBlocks {
       RangeSet found = new RangeSet();
       for (Range range : ranges) {
         reserved.within(range).forEach(found::add);
+        if (backing.inline() != null && range.offset() < Convert.wholeBlocks(backing.size())) {
+          found.add(blocksOf(range));
+        }
         for (Map.Entry<Path, RangeSet> file : files(range, RANGES_MAX / ranges.size()).entrySet()) {
           Range span = span(file.getValue());
           Consumer<Range> add = into(found, file.getValue());
@@ -105,7 +111,7 @@ public final class OccupiedBlocks {
   /** How many bytes of the ranges have no blocks in the head, as far as the disk tells. */
   long missingInHead(List<Range> ranges) throws IOException {
     RangeSet missing = RangeSet.of(ranges);
-    if (backing.exists()) {
+    if (backing.exists() && backing.inline() == null) {
       try (FileExtents disk = new FileExtents(RANGES_MAX)) {
         for (Range range : ranges) {
           disk.tryMap(backing.path(), range, /* unwritten= */ true, missing::remove);
@@ -125,10 +131,10 @@ public final class OccupiedBlocks {
 
   /** For each file, the blocks of the range that the object reads from it. */
   private Map<Path, RangeSet> mapped(Range range, int runsMax) throws IOException {
-    Range blocks = range.narrowedTo(0, Convert.wholeBlocks(backing.size())).blocks();
+    Range blocks = blocksOf(range);
     BlockMap map = backing.map();
     Map<Path, RangeSet> files = new LinkedHashMap<>();
-    if (blocks.isEmpty()) {
+    if (blocks.isEmpty() || backing.inline() != null) {
       return files;
     }
     if (map == null) {
@@ -146,6 +152,10 @@ public final class OccupiedBlocks {
       }
     }
     return files;
+  }
+
+  private Range blocksOf(Range range) {
+    return range.narrowedTo(0, Convert.wholeBlocks(backing.size())).blocks();
   }
 
   private static Range span(RangeSet blocks) {

@@ -49,7 +49,7 @@ public final class Prefetch implements Runnable {
       throws IOException {
     StoredObject object = table.loaded(key);
     long size = object == null ? Limits.FILE_BYTES_MAX : object.sizeBytes();
-    if (offset >= size || length == 0) {
+    if (offset >= size || length == 0 || table.layers().inline().stat(key) != null) {
       return null;
     }
     Range bytes = new Range(offset - offset % BLOCK, Math.min(size, offset + length));

@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,7 +73,7 @@ public final class ReplicaDb implements AutoCloseable {
     }
   }
 
-  private void checkUsable() throws IOException {
+  void checkUsable() throws IOException {
     if (failure != null) {
       throw new IOException("the database failed earlier: " + failure);
     }
@@ -106,6 +107,11 @@ public final class ReplicaDb implements AutoCloseable {
   byte @Nullable [] reserved(ObjectKey key) throws IOException, Outcome {
     byte[] value = get(DbKeys.ofObject(DbKeys.RESERVED, key));
     return value == null ? null : Checksummed.open(value, "the reservation of object " + key);
+  }
+
+  /** The row of an inline object, with its checksum. Empty if there is none. */
+  byte[] inlineRow(ObjectKey key) throws IOException {
+    return Objects.requireNonNullElse(get(DbKeys.ofObject(DbKeys.INLINE, key)), new byte[0]);
   }
 
   /** A row of a block map, or null. Throws {@link LostLayer} if it is damaged. */

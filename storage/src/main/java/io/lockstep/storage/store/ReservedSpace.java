@@ -94,6 +94,7 @@ public final class ReservedSpace {
    * disk is full.
    */
   public boolean tryPreallocate(Range range) throws Outcome {
+    backing.writeOut();
     try {
       backing.bytes();
       backing.onChanged();
@@ -127,6 +128,9 @@ public final class ReservedSpace {
 
   /** Whether reserved blocks before this offset are not written yet. */
   boolean hasUnwritten(long end) throws IOException {
+    if (backing.inline() != null) {
+      return false;
+    }
     for (Range range : blocks().within(new Range(0, end))) {
       if (Holes.next(backing.path(), range.end(), range.offset(), /* hole= */ true) < range.end()) {
         return true;

@@ -71,6 +71,8 @@ public final class RocksRows implements RowStore {
             .setWriteBufferSize(8 * MEBIBYTE)
             .setMaxWriteBufferNumber(3)
             .setMaxTotalWalSize(64 * MEBIBYTE)
+            // Overwriting an old log changes no size, so its sync needs none of the disk's journal.
+            .setRecycleLogFileNum(1)
             .setMaxOpenFiles(128)
             .setMaxBackgroundJobs(2)
             .setKeepLogFileNum(2)

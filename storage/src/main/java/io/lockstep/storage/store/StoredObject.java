@@ -12,6 +12,7 @@ import io.lockstep.storage.repair.Repair;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -268,7 +269,7 @@ public final class StoredObject {
     long end = offset + length;
     ObjectBytes open = null;
     try {
-      open = backing.bytes();
+      open = backing.bytesToChange(offset, end);
       boolean headCut = offset % BLOCK != 0;
       boolean tailCut = end % BLOCK != 0;
       if (headCut) {
@@ -295,6 +296,31 @@ public final class StoredObject {
     } catch (IOException e) {
       throw onChangeFailed(e, open, offset, end);
     }
+  }
+
+  /** The first bytes were committed with the first marks (P35). */
+  void onBornInline(byte[] bytes) throws Outcome {
+    backing.onBornInline();
+    try {
+      for (int at = 0; at < bytes.length; at += BLOCK) {
+        checks.learn(at / BLOCK, ByteBuffer.wrap(bytes, at, Math.min(BLOCK, bytes.length - at)));
+      }
+    } catch (IOException e) {
+      throw backing.stop(e);
+    }
+  }
+
+  /** Gives an inline object its file, so that quarantine can take it. False if there is no file. */
+  public boolean tryProvideFile() throws Outcome {
+    try {
+      backing.writeOut();
+    } catch (Outcome e) {
+      if (e.code() == ErrorCode.CORRUPT) {
+        return false;
+      }
+      throw e;
+    }
+    return Files.exists(backing.path());
   }
 
   /** If the object goes on, the blocks of [from, to) may have changed in part. */
@@ -324,7 +350,8 @@ public final class StoredObject {
     boolean shrunk = newSize < backing.size();
     ObjectBytes open = null;
     try {
-      open = backing.bytes();
+      // Shrinking needs no file, so it works on a full disk.
+      open = newSize > backing.size() ? backing.bytesToChange(newSize, newSize) : backing.bytes();
       if (newSize == backing.size()) {
         return;
       }
@@ -393,6 +420,7 @@ public final class StoredObject {
   /** Makes [from, to) zero, and returns its whole blocks to the disk without reading them. */
   public void punch(long from, long to) throws Outcome {
     long end = Math.min(to, backing.size());
+    backing.writeOut();
     try {
       backing.bytes();
       backing.onChanged();

@@ -109,6 +109,7 @@ public final class DiskAgent {
   private final Tools tools;
   private final SyncGroup group;
   private final LoneSyncs lone;
+  private final InlineKeeper inline;
   private final Prefetcher prefetcher;
   private int batchSize;
 
@@ -138,6 +139,13 @@ public final class DiskAgent {
     this.table = table;
     this.tools = tools;
     this.group = new SyncGroup(agent, tools.io());
+    this.inline =
+        new InlineKeeper(
+            agent,
+            this::post,
+            table,
+            group,
+            new InlineKeeper.Daemon(tools.data(), tools.space(), tools.io(), this::serves));
     this.lone = new LoneSyncs(agent, () -> inboxSize() > 1);
     this.prefetcher = new Prefetcher(agent.clock(), () -> batchSize + inboxSize() > 1);
   }
@@ -181,6 +189,25 @@ public final class DiskAgent {
     offer(operation, Integer.MAX_VALUE);
   }
 
+  private void post(Runnable step) {
+    resume(
+        new DiskOperation() {
+          @Override
+          public boolean onDecide(DiskAgent owner, DbBatch batch) {
+            step.run();
+            return false;
+          }
+
+          @Override
+          public void onFailed(ErrorCode code, String message) {}
+        });
+  }
+
+  private boolean serves(long set) {
+    Replica replica = tools.replicas().get(set);
+    return replica != null && !replica.isLost();
+  }
+
   private boolean offer(DiskOperation operation, int max) {
     lock.lock();
     try {
@@ -219,6 +246,10 @@ public final class DiskAgent {
   /** Whether fallocate(2) reserves blocks. */
   public boolean reserves() {
     return tools.data().level() >= FeatureLevel.THIRD;
+  }
+
+  public InlineKeeper inline() {
+    return inline;
   }
 
   public ObjectTable table() {
@@ -482,7 +513,7 @@ public final class DiskAgent {
     SyncJob job = new SyncJob();
     job.served = listeners;
     syncs.put(object, job);
-    if (amongMany && !sync.hasMap()) {
+    if (amongMany && sync.isOnlyOfFiles()) {
       group.add(
           new SyncGroup.Member(
               () -> syncAlone(object, sync, job), () -> endSync(object, sync, job, null)));

@@ -15,6 +15,7 @@ import io.lockstep.storage.marks.WriteContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.InlineObjects;
 import io.lockstep.storage.store.ReservedSpace;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
@@ -24,6 +25,7 @@ import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import java.io.IOException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A client's change of one object. Checks the epoch, the member's mode and the token, updates the
@@ -36,6 +38,7 @@ abstract class ChangeOperation extends RequestOperation {
   private StoredObject object;
   private Replica.View view;
   private boolean synced;
+  private InlineObjects.@Nullable Birth birth;
 
   ChangeOperation(Call call, ObjectContext context) {
     super(call);
@@ -74,6 +77,11 @@ abstract class ChangeOperation extends RequestOperation {
    */
   Reply count(StoredObject target) {
     return counted(target, context, /* quickly= */ call.payload().sizeBytes() > 0);
+  }
+
+  /** Whether the change writes its payload in one piece at offset 0. */
+  boolean writesFromStart() {
+    return false;
   }
 
   /** How durable the change must be before it is answered. */
@@ -128,6 +136,9 @@ abstract class ChangeOperation extends RequestOperation {
     checkObject(agent);
     Decision.Admit admit = (Decision.Admit) decision;
     ObjectMarks next = agent.labelled(admit.marks(), context.getLabel());
+    if (writesFromStart() && durability() != Durability.RECEIVED && view.mode() == MemberMode.RW) {
+      birth = agent.inline().tryBegin(object, call.payload(), batch);
+    }
     if (admit.persist() || !next.label().equals(object.marks().label())) {
       agent.putMarks(replica(), object, next, batch, true);
     } else {
@@ -215,8 +226,10 @@ abstract class ChangeOperation extends RequestOperation {
   @Override
   public final void onCommitted(DiskAgent agent) throws Outcome {
     object.onExecuted();
-    // Earlier changes of this batch may have used up the inodes.
-    checkInode(agent);
+    if (birth == null) {
+      // Earlier changes of this batch may have used up the inodes.
+      checkInode(agent);
+    }
     take(
         taken -> {
           if (context.hasSize()) {
@@ -224,7 +237,12 @@ abstract class ChangeOperation extends RequestOperation {
           }
         });
     Reply done = view.mode() == MemberMode.RW ? count(object) : Replies.OK;
-    apply(object);
+    if (birth == null) {
+      apply(object);
+    } else {
+      agent.inline().onCommitted(birth);
+      agent.counters().onWrite(object.sizeBytes());
+    }
     if (durability() == Durability.RECEIVED) {
       reply(done);
       agent.maybeWriteOut(object);

@@ -64,8 +64,12 @@ public final class Changes {
           take(taken -> taken.add(range.offset(), range.end()));
           target.write(range.offset(), cut(rest, (int) range.length()));
         }
-        counters.writes.increment();
-        counters.writeBytes.add(length);
+        counters.onWrite(length);
+      }
+
+      @Override
+      boolean writesFromStart() {
+        return length > 0 && ranges.size() == 1 && ranges.get(0).offset() == 0;
       }
 
       @Override

@@ -6,6 +6,7 @@ import io.lockstep.storage.heal.Found;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.InlineRows;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.Relatives;
 import io.lockstep.storage.store.ReplicaDb;
@@ -32,8 +33,10 @@ public final class Listings {
 
   private final ReplicaDb db;
   private final ReplicaDirectory directories;
+  private final InlineRows inline;
 
-  public Listings(ReplicaDb db, ReplicaDirectory directories) {
+  public Listings(ReplicaDb db, ReplicaDirectory directories, InlineRows inline) {
+    this.inline = inline;
     this.db = db;
     this.directories = directories;
   }
@@ -106,6 +109,12 @@ public final class Listings {
   private ObjectState.Builder stateOnDisk(ObjectKey key, ObjectMarks marks) {
     if (marks.isMissing()) {
       return Replica.state(key.inode(), marks, false, 0);
+    }
+    // The row first: it goes only when the file is whole.
+    InlineRows.Stat row = inline.stat(key);
+    if (row != null) {
+      return Replica.state(key.inode(), marks, true, row.sizeBytes())
+          .setMtime(Convert.timestamp(row.modifiedNs()));
     }
     try {
       BasicFileAttributes file =

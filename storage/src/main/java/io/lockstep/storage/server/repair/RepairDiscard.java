@@ -36,7 +36,7 @@ final class RepairDiscard extends RepairOperation {
     RareBranch.HEAL_DISCARDS_OBJECT.reach();
     // The record goes last, so that the heal finds the object again after a crash.
     object.refresh();
-    if (object.exists()) {
+    if (object.exists() && object.tryProvideFile()) {
       quarantine.takeOutdated(object.key());
     }
     object.deleteFile();
