@@ -8,10 +8,15 @@ import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 TOP = Path(__file__).resolve().parents[2]
 ENDINGS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+T = TypeVar("T")
 
 
 def ignore_signals() -> None:
@@ -49,6 +54,28 @@ def run(*command: object, check: bool = True) -> str:
     if check and child.returncode:
         sys.exit(f"{Path(sys.argv[0]).name}: {shlex.join(words)} failed:\n{text[-2000:]}")
     return text
+
+
+def side_by_side(tasks: list[Callable[[], T]]) -> list[T]:
+    """Waits for all tasks even after a failure or a signal, so that none starts a process during the clean-up."""
+    with ThreadPoolExecutor(max(1, len(tasks))) as threads:
+        futures = [threads.submit(task) for task in tasks]
+        return [future.result() for future in futures]
+
+
+def start_systems(needed: list[Callable[[], object]], peers: dict[str, Callable[[], object]]) -> list[str]:
+    """Starts all at once, since peers mostly wait. Returns the peers that have failed."""
+    failed = []
+
+    def try_peer(name: str) -> None:
+        try:
+            peers[name]()
+        except (SystemExit, OSError) as failure:
+            print(f"{name} is left out: {failure}", file=sys.stderr)
+            failed.append(name)
+
+    side_by_side(needed + [partial(try_peer, name) for name in peers])
+    return failed
 
 
 def install(needs: str) -> None:

@@ -14,9 +14,18 @@ import sys
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
-from commands import TOP, exit_on_signals, ignore_signals, install, run
+from commands import (
+    TOP,
+    exit_on_signals,
+    ignore_signals,
+    install,
+    run,
+    side_by_side,
+    start_systems,
+)
 
 MACHINES = TOP / "tools/scripts/machines"
 SERVERS = (1, 2, 3)
@@ -24,6 +33,7 @@ SERVERS = (1, 2, 3)
 PLACES = {"replica": (2, 3), "client": (4, 5)}
 SPEEDS = ("ssd", "hdd")
 PEERS = ("gluster", "moosefs")
+PORT = 14240
 MARKER = "made-by-shape"
 # The part of an Ethernet frame that TCP can use.
 PAYLOAD = 1448 / 1514
@@ -31,6 +41,10 @@ PAYLOAD = 1448 / 1514
 
 def address(machine: int) -> str:
     return f"10.77.0.{machine}"
+
+
+def invitation(text: str) -> list[str]:
+    return str(re.findall(r"lockstep (join \S{20,})", text)[0]).split()
 
 
 def await_true(what: str, condition: Callable[[], bool]) -> None:
@@ -59,8 +73,8 @@ class Shape:
     link_mbit: int
     places: list[str]
 
-    def up(self, cleanup: contextlib.ExitStack, launchers: dict[str, list[str]], peers: list[str]) -> None:
-        """Starts a Lockstep for each launcher, and the peers."""
+    def up(self, cleanup: contextlib.ExitStack, launchers: dict[str, list[str]], peers: list[str]) -> list[str]:
+        """Starts a Lockstep for each launcher, and the peers. Returns the peers that have failed."""
         if os.geteuid():
             sys.exit("shape: this needs root")
         if self.directory.exists() or not re.fullmatch(r"[\w./-]+", str(self.directory)):
@@ -75,12 +89,28 @@ class Shape:
         (self.directory / MARKER).touch()
         cleanup.callback(down, self.directory)
         self._make_machines()
-        for index, (name, launcher) in enumerate(launchers.items()):
+        for name in [*launchers, *peers]:
             self._prepare(name)
-            self._start_lockstep(name, launcher, 14240 + 100 * index)
-        for peer in peers:
-            self._prepare(peer)
-            {"gluster": self._start_gluster, "moosefs": self._start_moosefs}[peer]()
+        starts = {"gluster": self._start_gluster, "moosefs": self._start_moosefs}
+        return start_systems([partial(self._start_lockstep, name, launchers[name], PORT + 100 * i) for i, name in enumerate(launchers)],
+                             {peer: starts[peer] for peer in peers})
+
+    def lockstep(self, name: str, launcher: list[str], machine: int, *arguments: object) -> str:
+        """Runs a command in the cluster of this name."""
+        return self._on(machine, "env", f"HOME={self._home(name, machine)}", *launcher, *arguments)
+
+    def start_servers(self, name: str, launcher: list[str], port: int, suffixes: list[str]) -> None:
+        """Makes a cluster. Each server gets one disk for each suffix, which is empty or names a class, as in ":ssd"."""
+        def server(machine: int) -> list[str]:
+            options = [f"--listen={address(machine)}", f"--port={port}", f"--machine=m{machine}"]
+            for disk, suffix in zip(self._disks(name, machine), suffixes, strict=False):
+                disk.mkdir(exist_ok=True)
+                options.append(f"--disk={disk}{suffix}")
+            return options
+
+        join = invitation(self.lockstep(name, launcher, 1, "cluster", "init", *server(1)))
+        for machine in SERVERS[1:]:
+            self.lockstep(name, launcher, machine, *join, *server(machine))
 
     def mounts(self, name: str, *places: str) -> dict[int, Path]:
         """The mount point of each machine, by default in all places."""
@@ -134,23 +164,15 @@ class Shape:
             mount.mkdir()
 
     def _start_lockstep(self, name: str, launcher: list[str], port: int) -> None:
-        def lockstep(machine: int, *arguments: object) -> str:
-            return self._on(machine, "env", f"HOME={self._home(name, machine)}", *launcher, *arguments)
+        lockstep = partial(self.lockstep, name, launcher)
 
-        def server(machine: int) -> list[str]:
-            disks = [f"--disk={disk}" for disk in self._disks(name, machine)]
-            return [f"--listen={address(machine)}", f"--port={port}", f"--machine=m{machine}", *disks]
-
-        def invitation(text: str) -> list[str]:
-            return str(re.findall(r"lockstep (join \S{20,})", text)[0]).split()
-
-        join = invitation(lockstep(1, "cluster", "init", *server(1)))
-        for machine in SERVERS[1:]:
-            lockstep(machine, *join, *server(machine))
-        for machine, mount in self.mounts(name).items():
+        def mount(machine: int, path: Path) -> None:
             if machine not in SERVERS:
                 lockstep(machine, *invitation(lockstep(1, "client", "add", f"m{machine}")))
-            lockstep(machine, "mount", "demo", mount)
+            lockstep(machine, "mount", "demo", path)
+
+        self.start_servers(name, launcher, port, [""] * len(self.speeds))
+        side_by_side([partial(mount, machine, path) for machine, path in self.mounts(name).items()])
 
     def _start_gluster(self) -> None:
         def named(machine: int, *command: object, check: bool = True) -> str:
@@ -248,7 +270,8 @@ def main() -> None:
     launchers = {"lockstep": [str(TOP / "lockstep")]} if "lockstep" in arguments.systems else {}
     peers = [peer for peer in PEERS if peer in arguments.systems]
     with contextlib.ExitStack() as cleanup:
-        shape.up(cleanup, launchers, peers)
+        if shape.up(cleanup, launchers, peers):
+            sys.exit(1)
         cleanup.pop_all()
     for name in [*launchers, *peers]:
         print(*shape.mounts(name).values())
