@@ -71,8 +71,9 @@ public final class RocksRows implements RowStore {
             .setWriteBufferSize(8 * MEBIBYTE)
             .setMaxWriteBufferNumber(3)
             .setMaxTotalWalSize(64 * MEBIBYTE)
-            // Overwriting an old log changes no size, so its sync needs none of the disk's journal.
-            .setRecycleLogFileNum(1)
+            // A recycled log syncs faster, but has users' old bytes behind its end. After a crash,
+            // RocksDB would replay those that look like its records.
+            .setRecycleLogFileNum(0)
             .setMaxOpenFiles(128)
             .setMaxBackgroundJobs(2)
             .setKeepLogFileNum(2)
