@@ -119,7 +119,7 @@ class BehavioursTest {
     for (int i = 1; i <= 15; i++) {
       expected.add("I" + i);
     }
-    for (int i = 1; i <= 34; i++) {
+    for (int i = 1; i <= 35; i++) {
       expected.add("P" + i);
     }
     assertThat(rules).containsExactlyElementsOf(expected);

@@ -36,6 +36,7 @@ import org.rocksdb.WriteOptions;
 public final class RocksRows implements RowStore {
   private static final long MEBIBYTE = 1 << 20;
   private static final int BLOOM_BITS_PER_KEY = 10;
+  private static final double MEMTABLE_BLOOM_SHARE = 0.02;
 
   /** A range with more rows gets a range tombstone. */
   private static final int POINT_DELETIONS_MAX = 256;
@@ -70,6 +71,8 @@ public final class RocksRows implements RowStore {
             .setCreateIfMissing(true)
             .setWriteBufferSize(8 * MEBIBYTE)
             .setMaxWriteBufferNumber(3)
+            .setMemtableWholeKeyFiltering(true)
+            .setMemtablePrefixBloomSizeRatio(MEMTABLE_BLOOM_SHARE)
             .setMaxTotalWalSize(64 * MEBIBYTE)
             // A recycled log syncs faster, but has users' old bytes behind its end. After a crash,
             // RocksDB would replay those that look like its records.

@@ -1,7 +1,7 @@
 /**
  * The disk of a storage daemon: identity and lock of its data directory, the directories of
  * replicas, objects in files with a checksum per block, and marks, registry, checksums and block
- * maps in RocksDB.
+ * maps in RocksDB. A new small object may spend its first seconds there, too.
  *
  * <p>{@link io.lockstep.storage.store.StoredObject} and {@link
  * io.lockstep.storage.store.ObjectTable} are confined to the disk agent of the object; {@link
