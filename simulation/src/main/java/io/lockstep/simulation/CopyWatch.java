@@ -6,6 +6,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.simulation.disk.InlineRow;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.ObjectKey;
@@ -280,9 +281,7 @@ final class CopyWatch {
 
     @Override
     public void beforeChange(Path file) {
-      DiskCopy.inFile(node, file)
-          .filter(copy -> !changing.containsKey(copy))
-          .ifPresent(copy -> repaired.computeIfAbsent(copy, DiskCopy::bytes));
+      DiskCopy.inFile(node, file).ifPresent(this::beforeNewBytes);
     }
 
     @Override
@@ -296,6 +295,13 @@ final class CopyWatch {
     @Override
     public void beforeChange(byte[] row) {
       MarkRows.objectOf(row).ifPresent(key -> remarked.add(new DiskCopy(node, key)));
+      InlineRow.objectOf(row).ifPresent(key -> beforeNewBytes(new DiskCopy(node, key)));
+    }
+
+    private void beforeNewBytes(DiskCopy copy) {
+      if (!changing.containsKey(copy)) {
+        repaired.computeIfAbsent(copy, DiskCopy::bytes);
+      }
     }
   }
 }

@@ -1,9 +1,9 @@
 package io.lockstep.simulation;
 
 import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.simulation.disk.InlineRow;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.ReplicaDirectory;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.Optional;
@@ -32,13 +32,18 @@ record DiskCopy(StorageNode node, ObjectKey key) {
     return MarkRows.current(node, key.set(), key.inode());
   }
 
-  /** The start of the head's file, which is that of the object unless it shares blocks (I12). */
+  /** Whether a row has the bytes. A file beside it means nothing (P35). */
+  boolean isInline() {
+    return row() != null;
+  }
+
+  /** The start of the row or the head's file: that of the object unless it shares blocks (I12). */
   byte[] bytes() {
-    return node.disk().peek(head(), BYTES_MAX);
+    return isInline() ? InlineRow.bytes(row()) : node.disk().peek(head(), BYTES_MAX);
   }
 
   long length() {
-    return node.disk().peekLength(head());
+    return isInline() ? bytes().length : node.disk().peekLength(head());
   }
 
   boolean wasUnreadable() {
@@ -46,10 +51,11 @@ record DiskCopy(StorageNode node, ObjectKey key) {
   }
 
   private Path head() {
-    String set = ReplicaDirectory.hex(key.set());
-    String inode = ReplicaDirectory.hex(key.inode());
-    String file = "replicas/" + set + "/objects/" + inode.substring(14) + "/" + inode + ".0";
-    return node.disk().root().resolve(file);
+    return node.disk().file(key);
+  }
+
+  private byte[] row() {
+    return node.disk().row(InlineRow.key(key));
   }
 
   String host() {

@@ -101,6 +101,7 @@ final class InvariantWatch {
         List.of(
             new FenceWatch(node.host().name(), this::violated),
             new FirstChangeWatch(node, this::violated),
+            new InlineWatch(node, this::violated),
             new SourceWatch(node, this::violated));
     watches.forEach(node.disk()::observe);
     daemons.put(node.host().name(), watches);

@@ -156,6 +156,7 @@ public final class Simulation {
         .withLog(watch::watching)
         .withLeases(watch::watching)
         .withPeers(watch::watching);
+    InlineChoice.apply(seed, variants);
     long clusterSeed = random.nextLong();
     Shape shape = given == null ? usualShape() : given;
     this.replicas = shape.replicas();

@@ -22,6 +22,7 @@ import io.lockstep.simulation.disk.SimMarkRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.wire.PeerDirectory;
@@ -133,6 +134,12 @@ public final class Variants {
   /** Each read waits for the disk beside the disk agent, so that others overtake it. */
   public Variants withPrefetches() {
     prefetches = true;
+    return this;
+  }
+
+  /** Small objects begin as rows (P35). Each run of a daemon asks for its limits. */
+  public Variants withInline(Supplier<InlineLimits> limits) {
+    layers = blocks -> new SimLayerRules(blocks, limits.get());
     return this;
   }
 

@@ -4,12 +4,15 @@ import io.lockstep.simulation.world.PowerCut;
 import io.lockstep.simulation.world.SimAgent;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.VirtualTime;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ReplicaDirectory;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -75,6 +78,14 @@ public final class SimDisk {
   /** The directory of the daemon. */
   public Path root() {
     return files.path("/data");
+  }
+
+  /** Where the file of an object is, or will be. */
+  public Path file(ObjectKey object) {
+    String set = ReplicaDirectory.hex(object.set());
+    String inode = ReplicaDirectory.hex(object.inode());
+    return root()
+        .resolve("replicas/" + set + "/objects/" + inode.substring(14) + "/" + inode + ".0");
   }
 
   /** The rows, for one run of the daemon. */
@@ -170,7 +181,7 @@ public final class SimDisk {
     broken = which;
   }
 
-  /** From now on, these files cannot be read. */
+  /** From now on, these files cannot be read, and neither can the rows in their place. */
   public void failReads(Predicate<Path> which) {
     unreadable = which;
   }
@@ -240,7 +251,17 @@ public final class SimDisk {
   /** Damages one object. False if there is nothing to damage. */
   public boolean damage(Damage kind) {
     damaged = true;
+    List<byte[]> inline = rowKeys().filter(key -> InlineRow.objectOf(key).isPresent()).toList();
+    if (!inline.isEmpty() && random.nextBoolean()) {
+      return rows.damage(inline.get(random.nextInt(inline.size())), kind, random);
+    }
     return files.damage(kind, random);
+  }
+
+  /** Damages the row of this inline object. False if it has none, or that is not durable. */
+  public boolean damageRow(ObjectKey object, Damage kind) {
+    damaged = true;
+    return rows.damage(InlineRow.key(object), kind, random);
   }
 
   /** The content of one disk at one instant. Immutable. */
@@ -293,6 +314,13 @@ public final class SimDisk {
 
   void beforeRead(Path file) throws IOException {
     refuseIf(unreadable, file);
+  }
+
+  void beforeRead(byte[] row) throws IOException {
+    Optional<ObjectKey> inline = InlineRow.objectOf(row);
+    if (inline.isPresent()) {
+      beforeRead(file(inline.get()));
+    }
   }
 
   private void refuseIf(Predicate<Path> bad, Path file) throws IOException {

@@ -14,8 +14,15 @@ import java.util.List;
  */
 public class SimLayerRules extends LayerRules {
   private final int copiedBlocksMax;
+  private final InlineLimits inlineLimits;
 
+  /** Without inline objects. */
   public SimLayerRules(int copiedBlocksMax) {
+    this(copiedBlocksMax, InlineLimits.NO_ROOM);
+  }
+
+  public SimLayerRules(int copiedBlocksMax, InlineLimits inlineLimits) {
+    this.inlineLimits = inlineLimits;
     this.copiedBlocksMax = copiedBlocksMax;
   }
 
@@ -26,7 +33,7 @@ public class SimLayerRules extends LayerRules {
 
   @Override
   protected InlineLimits inlineLimits() {
-    return InlineLimits.NO_ROOM;
+    return inlineLimits;
   }
 
   /** Both ways of copying occur. */

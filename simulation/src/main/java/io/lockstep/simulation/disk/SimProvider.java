@@ -15,6 +15,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.FileAttributeView;
@@ -156,7 +157,7 @@ final class SimProvider extends FileSystemProvider {
   @Override
   public <V extends FileAttributeView> V getFileAttributeView(
       Path path, Class<V> type, LinkOption... options) {
-    return null;
+    return type == BasicFileAttributeView.class ? type.cast(new View(system, path)) : null;
   }
 
   @Override
@@ -180,6 +181,26 @@ final class SimProvider extends FileSystemProvider {
   @Override
   public void setAttribute(Path path, String attribute, Object value, LinkOption... options) {
     throw new UnsupportedOperationException();
+  }
+
+  /** Takes new times, and does not keep them. Immutable. */
+  private record View(SimFileSystem system, Path path) implements BasicFileAttributeView {
+    @Override
+    public String name() {
+      return "basic";
+    }
+
+    @Override
+    public BasicFileAttributes readAttributes() throws IOException {
+      return system.provider().readAttributes(path, BasicFileAttributes.class);
+    }
+
+    @Override
+    public void setTimes(FileTime modified, FileTime accessed, FileTime created)
+        throws IOException {
+      system.provider().checkAccess(path);
+      system.disk().onOperation();
+    }
   }
 
   /** Times are not kept. Immutable. */

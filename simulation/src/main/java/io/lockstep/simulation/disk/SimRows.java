@@ -106,6 +106,27 @@ final class SimRows {
     current = new TreeMap<>(image);
   }
 
+  /** False if the row has no bytes, or is not on the disk yet. */
+  boolean damage(byte[] key, Damage kind, Random random) {
+    byte[] row = current.get(key);
+    if (row == null || row.length == 0 || !Arrays.equals(row, durable.get(key))) {
+      return false;
+    }
+    byte[] left =
+        switch (kind) {
+          case FLIPPED_BIT -> {
+            byte[] flipped = row.clone();
+            flipped[random.nextInt(row.length)] ^= (byte) (1 << random.nextInt(8));
+            yield flipped;
+          }
+          case ZEROED_PAGE -> new byte[row.length];
+          case LOST_TAIL -> Arrays.copyOf(row, random.nextInt(row.length));
+          case LOST_FILE -> null;
+        };
+    List.of(current, durable).forEach(new Change(key, left, null)::apply);
+    return true;
+  }
+
   Session open() {
     open = new Session();
     return open;
@@ -169,6 +190,7 @@ final class SimRows {
     @Override
     public byte[] get(byte[] key) throws IOException {
       checkOpen();
+      disk.beforeRead(key);
       byte[] value = current.get(key);
       return value == null ? null : value.clone();
     }
