@@ -52,7 +52,7 @@ class CommitStepsTest extends BehindCase {
   @Test
   void save() {
     assertEachCosts(
-        "{CREATE_INODE=1, RENAME_ENTRY=1, WRITE_OBJECT=3}, 2 entries, 11 flushes",
+        "{CREATE_INODE=1, RENAME_ENTRY=1, WRITE_OBJECT=3}, 2 entries, 5 flushes",
         () -> {
           long made = create(OTHER).handle();
           files.write(made, 0, ByteBuffer.allocate(3000), false);
@@ -66,7 +66,7 @@ class CommitStepsTest extends BehindCase {
   @Test
   void sqliteCommit() {
     assertEachCosts(
-        "{CREATE_INODE=1, REMOVE_ENTRY=1, WRITE_OBJECT=9}, 2 entries, 17 flushes",
+        "{CREATE_INODE=1, REMOVE_ENTRY=1, WRITE_OBJECT=9}, 2 entries, 11 flushes",
         () -> {
           Files.Created journal = create(OTHER);
           long inode = journal.attributes().getInode();
