@@ -202,7 +202,7 @@ public final class InlineKeeper {
     }
 
     private void onSyncFailed(IOException failure) {
-      RareBranch.INLINE_WRITE_OUT_FAILED.reach();
+      RareBranch.INLINE_DRAFT_NOT_SYNCED.reach();
       objects.onFailed(failure);
       syncNext();
     }
