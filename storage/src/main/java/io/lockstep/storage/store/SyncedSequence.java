@@ -47,7 +47,9 @@ final class SyncedSequence implements Closeable {
           String.format(
               "%s is damaged: it has %d changes, but %d were durable. Move all of %s aside, start"
                   + " the daemon, and rebuild it as lockstep heal status says. If it has the only"
-                  + " replica of a volume, delete %s to go on without the lost changes",
+                  + " replica of a volume, delete %s to go on without the lost changes."
+                  + " The newest files may then be outdated, empty or all zeros, and small ones"
+                  + " are not in quarantine. Check the volume, and restore them from a backup",
               directory, recovered, synced, directory.getParent(), path));
     }
     return new SyncedSequence(

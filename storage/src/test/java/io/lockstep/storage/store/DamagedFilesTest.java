@@ -116,7 +116,11 @@ class DamagedFilesTest {
     Path db = database("db");
     Files.delete(file(db, ".log"));
     assertThatThrownBy(() -> readAll(db))
-        .hasMessageContainingAll("20 changes, but 40 were durable", "delete " + file(db, "SYNCED"));
+        .hasMessageContainingAll(
+            "20 changes, but 40 were durable",
+            "delete " + file(db, "SYNCED"),
+            "newest files",
+            "small ones");
     Files.delete(file(db, "SYNCED"));
     write(db, ROWS / 2, ROWS);
     readAll(db);
