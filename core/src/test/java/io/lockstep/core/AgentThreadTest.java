@@ -109,6 +109,11 @@ class AgentThreadTest {
   }
 
   @Test
+  void tasksOfManyThreadsNeverOverlapAndKeepTheirOrder() throws Exception {
+    AgentRace.assertOneAtATimeAndInOrder(agent);
+  }
+
+  @Test
   void aFullInboxRefusesAndTakesAgainLater() {
     CountDownLatch goOn = block();
     CountDownLatch ran = new CountDownLatch(INBOX_MAX);

@@ -3,6 +3,7 @@ package io.lockstep.wire.netty;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Agent;
+import io.lockstep.core.AgentRace;
 import io.lockstep.core.SystemClock;
 import io.netty.channel.EventLoop;
 import io.netty.channel.embedded.EmbeddedChannel;
@@ -58,6 +59,15 @@ class LoopAgentTest {
     agent.schedule(0, failing);
     channel.runPendingTasks();
     assertThat(done).containsExactly(bug, bug);
+  }
+
+  @Test
+  void tasksOfManyThreadsNeverOverlapAndKeepTheirOrder() throws Exception {
+    Loopback loopback = new Loopback();
+    NettyPeers peers =
+        loopback.client(loopback.clientOptions().with(ClientLimits.DEFAULT.withThreads(4)));
+    AgentRace.assertOneAtATimeAndInOrder(peers.newAgent(SystemClock.INSTANCE, 10));
+    loopback.close();
   }
 
   @Test
