@@ -3,6 +3,8 @@ package io.lockstep.storage.server.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ManualAgent;
+import io.lockstep.core.patch.Patch;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** When a disk agent may wait for a sync itself. */
@@ -48,5 +50,15 @@ class LoneSyncsTest {
     assertThat(runsItself(1)).isFalse();
     nowNs++;
     assertThat(runsItself(1)).isTrue();
+  }
+
+  @Test
+  void mutantsAreCaught() {
+    for (String bound : List.of("tookNs < SLOW_NS", "writtenBytes <= BYTES_MAX")) {
+      Patch.of(LoneSyncs.class, bound, "true")
+          .assertCaughtBy(() -> new LoneSyncsTest().onlySmallSyncsOfADiskThatWasFastLastTime());
+    }
+    Patch.of(LoneSyncs.class, "othersWait.getAsBoolean()", "false")
+        .assertCaughtBy(() -> new LoneSyncsTest().pausesAfterOtherWorkHasWaited());
   }
 }
