@@ -229,6 +229,21 @@ public final class ObjectAudit {
         });
   }
 
+  /** Returns whether the object is inline, and has lost its bytes. It is stopped then. */
+  public boolean stopIfRowIsDamaged() {
+    try {
+      if (backing.inline() != null) {
+        uncheckedBlock(0);
+      }
+    } catch (LostLayer e) {
+      backing.stop(e);
+      return true;
+    } catch (IOException e) {
+      // The row may be whole. The step that needs its bytes reports the failure.
+    }
+    return false;
+  }
+
   private interface Look<T, E extends Exception> {
     T at(ObjectBytes found) throws IOException, E;
   }

@@ -56,10 +56,15 @@ public final class ObjectReset extends DiskOperation {
   /** The same for a seal on a member in step. The set may have too few members to do without it. */
   static boolean holdsSeal(
       DiskAgent agent, Replica replica, StoredObject object, DiskOperation seal) {
+    Replica.View view = replica.view();
+    // Settling can neither copy from a damaged row nor mend it, but it fetches a missing copy
+    // (P35).
+    boolean damagedRow =
+        view.isReader() && !view.others().isEmpty() && object.audit().stopIfRowIsDamaged();
     boolean due =
-        replica.view().isReader()
+        view.isReader()
             && isDue(agent, replica, object)
-            && tryStart(Cause.SEAL, agent, replica, object, seal);
+            && tryStart(damagedRow ? Cause.CHANGE : Cause.SEAL, agent, replica, object, seal);
     if (due) {
       RareBranch.SEAL_RESETS_FAILED_COPY.reach();
     }

@@ -1,0 +1,194 @@
+package io.lockstep.simulation.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.MemberMode;
+import io.lockstep.core.patch.Patch;
+import io.lockstep.simulation.disk.Damage;
+import io.lockstep.simulation.disk.InlineRow;
+import io.lockstep.storage.store.InlineLimits;
+import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.wire.message.ListObjects;
+import io.lockstep.wire.message.Request;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Inline objects (P35) in a whole cluster, with the limits of production. */
+class InlineScenesTest {
+  private static final String TEXT = "the bytes of a saved file";
+  private static final int LIFE_SECONDS = 12;
+
+  @Test
+  void rowOutlivesAFailedSyncOfItsDraft() {
+    try (SizeCase it = saved(1)) {
+      StorageNode node = it.cluster.storages().get(0);
+      node.disk().failSyncs(1);
+      it.pass(2 * LIFE_SECONDS);
+      assertThat(node.disk().failedSyncs()).isOne();
+      it.cutPower();
+      assertWrittenOut(it, node);
+    }
+  }
+
+  @Test
+  void trustingAFailedDraftIsCaught() {
+    Patch.of("io.lockstep.storage.server.disk.InlineKeeper", "onSyncFailed(e)", "onSynced(draft)")
+        .assertCaughtBy(() -> new InlineScenesTest().rowOutlivesAFailedSyncOfItsDraft());
+  }
+
+  @Test
+  void rowWaitsForRoomOnAFullDisk() {
+    try (SizeCase it = saved(1)) {
+      StorageNode node = it.cluster.storages().get(0);
+      node.disk().capacity(0);
+      it.pass(LIFE_SECONDS);
+      assertThat(isInline(it, node)).isTrue();
+      assertThat(it.second.content()).isEqualTo(TEXT);
+      node.disk().makeRoom();
+      it.pass(LIFE_SECONDS);
+      assertWrittenOut(it, node);
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"FLIPPED_BIT", "LOST_TAIL"})
+  void damagedRowIsRestoredWithoutAReader(Damage kind) {
+    try (SizeCase it = saved(2)) {
+      StorageNode node = it.cluster.storages().get(0);
+      it.pass(3);
+      node.kill(false);
+      assertThat(node.disk().damageRow(key(it), kind)).isTrue();
+      node.start();
+      it.pass(LIFE_SECONDS);
+      assertWrittenOut(it, node);
+    }
+  }
+
+  /** Only the members know the size, and settling must not take it from the damaged one. */
+  @ParameterizedTest
+  @CsvSource({"3,0,FLIPPED_BIT,true", "2,1,FLIPPED_BIT,false", "2,0,LOST_TAIL,true"})
+  void damagedRowUnderAMarkLosesNothing(int replicas, int member, Damage kind, boolean blackout) {
+    try (SizeCase it = saved(replicas)) {
+      StorageNode node = it.cluster.storages().get(member);
+      it.first.mount.host().crash();
+      assertThat(node.disk().damageRow(key(it), kind)).isTrue();
+      if (blackout) {
+        it.cutPower();
+        it.restorePower();
+      }
+      it.pass(3 * LIFE_SECONDS);
+      assertThat(it.second.content()).isEqualTo(TEXT);
+      assertWrittenOut(it, node);
+      it.second.run(file -> file.append("more").fsync());
+    }
+  }
+
+  @Test
+  void sealingADamagedRowIsCaught() {
+    Patch.of(
+            "io.lockstep.storage.server.objects.ObjectReset",
+            "object.audit().stopIfRowIsDamaged()",
+            "false")
+        .assertCaughtBy(
+            () ->
+                new InlineScenesTest()
+                    .damagedRowUnderAMarkLosesNothing(3, 0, Damage.FLIPPED_BIT, true));
+  }
+
+  @Test
+  void takingADamagedRowForAbsentIsCaught() {
+    Patch.of(
+            "io.lockstep.storage.store.InlineRows",
+            "onStored(key, readStat(key));",
+            "if (readStat(key).modifiedNs() != 0) onStored(key, readStat(key));")
+        .assertCaughtBy(
+            () -> new InlineScenesTest().damagedRowIsRestoredWithoutAReader(Damage.FLIPPED_BIT));
+  }
+
+  @Test
+  void listingHasTheSizeOfARow() {
+    try (SizeCase it = saved(1)) {
+      List<Long> sizes = new ArrayList<>();
+      it.cluster.ask(
+          it.cluster.storages().get(0).address(),
+          Request.newBuilder()
+              .setListObjects(ListObjects.newBuilder().setSet(key(it).set()))
+              .build(),
+          reply ->
+              reply.getListMarks().getObjectsList().forEach(each -> sizes.add(each.getSize())));
+      it.pass(0.1);
+      assertThat(sizes).containsExactly((long) TEXT.length());
+    }
+  }
+
+  @Test
+  void listingOnlyFilesIsCaught() {
+    Patch.of("io.lockstep.storage.server.objects.Listings", "inline.stat(key)", "null")
+        .assertCaughtBy(() -> new InlineScenesTest().listingHasTheSizeOfARow());
+  }
+
+  /** A birth notes no written range, so heal could overwrite it (P10). */
+  @Test
+  void healingMemberBeginsNoRow() {
+    Variants stuckHeals =
+        variants()
+            .withPeers(
+                (role, peers) ->
+                    address ->
+                        role.equals("storage") && address.startsWith("storage")
+                            ? (request, payload, timeoutNs, onReply) -> {}
+                            : peers.peer(address));
+    try (SizeCase it = new SizeCase(1, 3, stuckHeals)) {
+      StorageNode node = it.cluster.storages().get(2);
+      node.kill(false);
+      node.start();
+      it.cluster.await(
+          "a heal",
+          20,
+          () -> it.cluster.masters().config().memberOn(node.id()).mode() == MemberMode.WO);
+      it.pass(2);
+      it.first.run(file -> file.append(TEXT).fsync());
+      assertThat(isInline(it, it.cluster.storages().get(0))).isTrue();
+      assertWrittenOut(it, node);
+    }
+  }
+
+  @Test
+  void birthOnAHealingMemberIsCaught() {
+    Patch.of(
+            "io.lockstep.storage.server.objects.ChangeOperation",
+            "Durability.RECEIVED && view.mode() == MemberMode.RW",
+            "Durability.RECEIVED")
+        .assertCaughtBy(() -> new InlineScenesTest().healingMemberBeginsNoRow());
+  }
+
+  private static Variants variants() {
+    return Variants.production().withInline(() -> InlineLimits.PRODUCTION);
+  }
+
+  private static SizeCase saved(int replicas) {
+    SizeCase it = new SizeCase(1, replicas, variants());
+    it.pass(2);
+    it.first.run(file -> file.append(TEXT).fsync());
+    assertThat(it.cluster.storages()).allMatch(node -> isInline(it, node));
+    return it;
+  }
+
+  private static ObjectKey key(SizeCase it) {
+    return new ObjectKey(it.cluster.masters().config().set(), it.first.inode());
+  }
+
+  private static boolean isInline(SizeCase it, StorageNode node) {
+    return node.disk().row(InlineRow.key(key(it))) != null;
+  }
+
+  private static void assertWrittenOut(SizeCase it, StorageNode node) {
+    assertThat(isInline(it, node)).as("has a row").isFalse();
+    assertThat(node.disk().peek(node.disk().file(key(it)), 100)).asString(UTF_8).isEqualTo(TEXT);
+  }
+}
