@@ -7,7 +7,6 @@ import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
-import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -23,16 +22,13 @@ final class AttributeOperations {
   private static final int OWNER_OR_MODE =
       LinuxFlags.SET_MODE | LinuxFlags.SET_UID | LinuxFlags.SET_GID;
 
-  private final FuseLibrary fuse;
   private final RequestFrame frame;
   private final Vfs vfs;
   private final KernelCaches caches;
   private final Journal journal;
   private final AllowedChanges allowed;
 
-  AttributeOperations(
-      FuseLibrary fuse, RequestFrame frame, Vfs vfs, KernelCaches caches, Journal journal) {
-    this.fuse = fuse;
+  AttributeOperations(RequestFrame frame, Vfs vfs, KernelCaches caches, Journal journal) {
     this.frame = frame;
     this.vfs = vfs;
     this.caches = caches;
@@ -40,34 +36,24 @@ final class AttributeOperations {
     this.allowed = new AllowedChanges(vfs, caches);
   }
 
-  void setattr(long request, long node, long stat, int set, long fileInfo) {
-    frame.serve(
-        Kind.SETATTR,
-        request,
-        node,
-        t -> {
-          AttributeChange change = StatLayout.change(stat, set);
-          // Only ftruncate has a handle.
-          long handle = fileInfo == 0 ? Files.NO_HANDLE : FuseRequest.handle(fileInfo);
-          if (set == 0) {
-            setNothing(t);
-          } else if (change.newSize() != null && (set & OWNER_OR_MODE) == 0) {
-            truncate(t, handle, change);
-          } else {
-            Change kind = LinuxFlags.change(set);
-            // The kernel has taken setgid out of a new mode, if it had to.
-            boolean keepsSetgid =
-                kind != Change.OWNER
-                    || (set & LinuxFlags.SET_MODE) != 0
-                    || (t.memory().lostBits(vfs.attributes(frame.inode(node))) & Inodes.SETGID)
-                        == 0;
-            allowed.run(
-                t.memory(),
-                kind,
-                owner -> keepsSetgid,
-                caller -> reply(t, set(t, caller, handle, change)));
-          }
-        });
+  void setattr(FuseThread t, FuseRequest in) throws Outcome {
+    int set = in.setBits();
+    AttributeChange change = in.change();
+    long handle = in.truncatingHandle();
+    if (set == 0) {
+      setNothing(t);
+    } else if (change.newSize() != null && (set & OWNER_OR_MODE) == 0) {
+      truncate(t, handle, change);
+    } else {
+      Change kind = LinuxFlags.change(set);
+      // The kernel has taken setgid out of a new mode, if it had to.
+      boolean keepsSetgid =
+          kind != Change.OWNER
+              || (set & LinuxFlags.SET_MODE) != 0
+              || (in.lostBits(vfs.attributes(frame.inode(in.node()))) & Inodes.SETGID) == 0;
+      allowed.run(
+          in, kind, owner -> keepsSetgid, caller -> reply(t, set(t, caller, handle, change)));
+    }
   }
 
   private void truncate(FuseThread t, long handle, AttributeChange change) throws Outcome {
@@ -133,8 +119,7 @@ final class AttributeOperations {
 
   private void reply(FuseThread t, Answer answer) {
     journal.onChanged(frame.inode(t.memory().node()));
-    long stat = t.memory().stat(answer.attributes());
-    t.replied(fuse.fuse_reply_attr(t.request(), stat, answer.attributeSeconds()));
+    t.reply().attributes(answer);
     caches.onAnswered(t.pid());
   }
 }

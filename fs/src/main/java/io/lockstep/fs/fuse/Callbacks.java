@@ -11,6 +11,7 @@ public final class Callbacks {
   private Callbacks() {}
 
   /** A callback with one argument. */
+  @Deprecated
   public interface With1 {
     @Delegate
     void call(long a);
@@ -23,12 +24,14 @@ public final class Callbacks {
   }
 
   /** With two arguments. */
+  @Deprecated
   public interface With2 {
     @Delegate
     void call(long request, long a);
   }
 
   /** With three arguments. */
+  @Deprecated
   public interface With3 {
     @Delegate
     void call(long request, long a, long b);
@@ -42,12 +45,14 @@ public final class Callbacks {
   }
 
   /** With four arguments. */
+  @Deprecated
   public interface With4 {
     @Delegate
     void call(long request, long a, long b, long c);
   }
 
   /** With four arguments, an int at the end. */
+  @Deprecated
   public interface With4Int {
     @Delegate
     void call(long request, long a, long b, int c);
@@ -68,12 +73,14 @@ public final class Callbacks {
   }
 
   /** With five arguments, an int at the end. */
+  @Deprecated
   public interface With5Int {
     @Delegate
     void call(long request, long a, long b, long c, int d);
   }
 
   /** With five arguments, an int in the fourth place. */
+  @Deprecated
   public interface With5IntFourth {
     @Delegate
     void call(long request, long a, long b, int c, long d);
@@ -87,6 +94,7 @@ public final class Callbacks {
   }
 
   /** With six arguments, an int at the end. */
+  @Deprecated
   public interface With6Int {
     @Delegate
     void call(long request, long a, long b, long c, long d, int e);

@@ -15,8 +15,7 @@ import java.util.List;
  * node 0, the kernel takes only the entry.
  *
  * <pre>
- *   struct fuse_direntplus: node 8 | generation 8 | seconds of name 8, of attributes 8 |
- *                           their nanoseconds 4, 4 | fuse_attr 88 | fuse_dirent
+ *   struct fuse_direntplus: fuse_entry_out 128 | fuse_dirent
  * </pre>
  *
  * <p>Confined to one FUSE thread.
@@ -57,9 +56,7 @@ final class DirectoryPlusBuffer implements Directories.Sink {
     for (Entry entry : entries) {
       Answer answer = caches.listed(directory, entry.name, entry.inode);
       if (answer != null) {
-        buffer.position(entry.position).putLong(answer.node()).putLong(0);
-        buffer.putLong((long) answer.nameSeconds()).putLong((long) answer.attributeSeconds());
-        StatLayout.putAttr(buffer.putInt(0).putInt(0), answer.attributes());
+        FuseReply.putEntry(buffer.position(entry.position), answer);
       }
     }
     return sizeBytes;

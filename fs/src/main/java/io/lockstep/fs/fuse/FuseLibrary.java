@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import jnr.ffi.LibraryLoader;
 import jnr.ffi.Pointer;
+import jnr.ffi.annotations.IgnoreError;
 import ru.serce.jnrfuse.LibFuse;
 
 /**
@@ -54,35 +55,51 @@ public interface FuseLibrary extends LibFuse {
 
   void fuse_chan_destroy(Pointer channel);
 
+  @IgnoreError
   int fuse_chan_send(Pointer channel, long vectors, long count);
 
+  @IgnoreError
   int fuse_chan_fd(Pointer channel);
 
+  @IgnoreError
   int fuse_chan_recv(long channel, long buffer, long sizeBytes);
 
+  @Deprecated
   int fuse_reply_err(long request, int errno);
 
+  @Deprecated
   void fuse_reply_none(long request);
 
+  @Deprecated
   int fuse_reply_entry(long request, long entry);
 
+  @Deprecated
   int fuse_reply_create(long request, long entry, long fileInfo);
 
+  @Deprecated
   int fuse_reply_attr(long request, long stat, double timeoutSeconds);
 
+  @Deprecated
   int fuse_reply_readlink(long request, long target);
 
+  @Deprecated
   int fuse_reply_write(long request, long sizeBytes);
 
+  @Deprecated
   int fuse_reply_buf(long request, long buffer, long sizeBytes);
 
+  @Deprecated
   int fuse_reply_statfs(long request, long statvfs);
 
+  @Deprecated
   int fuse_reply_xattr(long request, long sizeBytes);
 
+  @Deprecated
   int fuse_reply_lock(long request, long lock);
 
+  @Deprecated
   void fuse_req_interrupt_func(long request, Pointer function, long data);
 
+  @IgnoreError
   int fuse_lowlevel_notify_inval_inode(Pointer channel, long node, long offset, long length);
 }

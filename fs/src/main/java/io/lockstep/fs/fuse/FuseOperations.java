@@ -1,6 +1,7 @@
 package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.KernelCaches.Answer;
@@ -8,7 +9,6 @@ import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.kernel.KernelCaches.NewFile;
 import io.lockstep.fs.kernel.KernelWrites;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -18,62 +18,59 @@ import java.nio.ByteBuffer;
 /**
  * Serves kernel requests, with one method for each kind: it decodes the request, calls the vfs once
  * and replies. If the answer changes what the kernel caches, that call goes through {@link
- * KernelCaches}. libfuse calls these methods on the {@link FuseThread} that received the request.
- * Immutable.
+ * KernelCaches}. These methods run on the {@link FuseThread} that received the request. Immutable.
  */
 final class FuseOperations {
-  private static final int ENOENT = 2;
-
-  /** See {@link KernelRequest#maybeTurnIntoCreate}. */
   private static final ByteString NO_NAME = ByteString.copyFromUtf8("/");
 
   final RequestFrame frame;
   final LockOperations locks;
   final XattrOperations xattrs;
   final AttributeOperations changes;
-  private final FuseLibrary fuse;
+  final FlagOperations flags;
   private final Vfs vfs;
   private final KernelCaches caches;
   private final KernelWrites writes;
   private final Journal journal;
 
   FuseOperations(
-      FuseLibrary fuse, Vfs vfs, KernelCaches caches, Journal journal, WaitingPrograms programs) {
-    this.fuse = fuse;
+      FuseReply.Channel channel,
+      Vfs vfs,
+      KernelCaches caches,
+      Journal journal,
+      WaitingPrograms programs) {
     this.vfs = vfs;
     this.caches = caches;
     this.writes = new KernelWrites(vfs, caches, journal);
     this.journal = journal;
-    this.frame = new RequestFrame(fuse, vfs, caches, journal);
-    this.locks = new LockOperations(fuse, frame, vfs, journal, programs);
-    this.changes = new AttributeOperations(fuse, frame, vfs, caches, journal);
-    this.xattrs = new XattrOperations(fuse, frame, vfs, caches);
+    this.frame = new RequestFrame(vfs, caches, journal);
+    this.locks = new LockOperations(channel, frame, vfs, journal, programs);
+    this.changes = new AttributeOperations(frame, vfs, caches, journal);
+    this.flags = new FlagOperations(vfs, caches);
+    this.xattrs = new XattrOperations(frame, vfs, caches);
   }
 
   // ---- names and attributes
 
   void lookup(FuseThread t, FuseRequest in) throws Outcome {
-    entry(t, caches.lookup(t.pid(), in.node(), in.name()));
-  }
-
-  /** Does nothing, because the mount keeps nothing for a node. */
-  void forget(long request, long node, long lookups) {
-    fuse.fuse_reply_none(request);
+    t.reply().entry(caches.lookup(t.pid(), in.node(), in.name()));
   }
 
   void getattr(FuseThread t, FuseRequest in) throws Outcome {
     // The kernel sends a descriptor when a program reads behind the end that the kernel knows.
     Answer answer = caches.attributes(t.pid(), in.node(), in.namesHandle());
-    long stat = in.stat(answer.attributes());
-    t.replied(fuse.fuse_reply_attr(t.request(), stat, answer.attributeSeconds()));
+    t.reply().attributes(answer);
+  }
+
+  /** A stat that asks for the time of birth. */
+  void statx(FuseThread t, FuseRequest in) throws Outcome {
+    t.reply().statx(caches.attributes(t.pid(), in.node(), false));
   }
 
   void readlink(FuseThread t, FuseRequest in) throws Outcome {
     ByteString target = vfs.readLink(inode(in));
-    ByteBuffer buffer = in.data(target.size() + 1);
-    target.copyTo(buffer);
-    buffer.put((byte) 0);
-    t.replied(fuse.fuse_reply_readlink(t.request(), in.dataAddress()));
+    target.copyTo(in.data(target.size()));
+    t.replyData(target.size());
   }
 
   void mknod(FuseThread t, FuseRequest in) throws Outcome {
@@ -113,10 +110,8 @@ final class FuseOperations {
     ok(t);
   }
 
-  void link(long request, long node, long newParent, long newName) {
-    RequestFrame.Body body =
-        t -> made(t, vfs.link(t.caller(), frame.inode(node), inode(t.memory()), t.name(newName)));
-    frame.serve(Kind.LINK, request, node, body);
+  void link(FuseThread t, FuseRequest in) throws Outcome {
+    made(t, vfs.link(t.caller(), frame.inode(in.subject()), inode(in), in.name()));
   }
 
   void access(FuseThread t, FuseRequest in) throws Outcome {
@@ -125,27 +120,28 @@ final class FuseOperations {
   }
 
   void statfs(FuseThread t, FuseRequest in) throws Outcome {
-    t.replied(fuse.fuse_reply_statfs(t.request(), t.statvfs(vfs.statFilesystem())));
+    t.reply().statfs(vfs.statFilesystem());
+  }
+
+  void syncfs(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.syncFilesystem();
+    ok(t);
   }
 
   // ---- files
 
-  void create(long request, long parent, long name, int mode, long fileInfo) {
-    frame.serve(Kind.CREATE, request, parent, t -> createFile(t, t.name(name), mode, fileInfo));
-  }
-
-  private void createFile(FuseThread t, ByteString given, int mode, long fileInfo) throws Outcome {
-    FuseRequest in = t.memory();
+  void create(FuseThread t, FuseRequest in) throws Outcome {
     Caller caller = creator(t, in.callerWithGroups());
     OpenMode how = LinuxFlags.mode(in.openFlags());
+    // An earlier process may have left a TMPFILE as a CREATE of its name, which is "/" (P17).
+    ByteString given = in.name();
     ByteString name = given.equals(NO_NAME) ? null : given;
     NewFile created =
-        caches.create(caller, in.node(), name, mode & 07777, how, in::needsKernelToOpen);
+        caches.create(caller, in.node(), name, in.mode() & 07777, how, in::needsKernelToOpen);
     journal.onOpened(created.handle());
     frame.fences().onOpened(created.handle(), in.pid());
-    FuseRequest.opened(fileInfo, created.handle(), LinuxFlags.bypassesPages(in.openFlags()));
-    long entry = in.entry(created.answer());
-    if (t.replied(fuse.fuse_reply_create(t.request(), entry, fileInfo)) == -ENOENT) {
+    int replyFlags = LinuxFlags.createReply(in.openFlags());
+    if (!t.reply().tryCreated(created.answer(), created.handle(), replyFlags)) {
       abandon(created.handle());
     }
   }
@@ -159,7 +155,7 @@ final class FuseOperations {
     journal.onOpened(handle);
     frame.fences().onOpened(handle, in.pid());
     int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
-    if (replyOpened(t, handle, keep | LinuxFlags.openReply(flags)) == -ENOENT) {
+    if (!t.reply().tryOpened(handle, keep | LinuxFlags.openReply(flags))) {
       abandon(handle);
     }
     caches.onAnswered(in.pid());
@@ -178,7 +174,7 @@ final class FuseOperations {
     Runnable ended = caches.beforeRead(in.pid(), in.node(), handle, in.range(), !in.usesPages());
     try {
       int count = caches.read(in.node(), handle, in.offset(), target, in.readsAhead());
-      t.replied(fuse.fuse_reply_buf(t.request(), in.dataAddress(), count));
+      t.replyData(count);
       vfs.operations().onRead(count);
     } finally {
       ended.run();
@@ -236,13 +232,23 @@ final class FuseOperations {
     ok(t);
   }
 
+  /** The kernel asks only for data and holes. */
+  void lseek(FuseThread t, FuseRequest in) throws Outcome {
+    int whence = in.whence();
+    if (whence != LinuxFlags.SEEK_DATA && whence != LinuxFlags.SEEK_HOLE) {
+      throw new Outcome(ErrorCode.INVALID_ARGUMENT, "lseek with " + whence);
+    }
+    boolean hole = whence == LinuxFlags.SEEK_HOLE;
+    t.reply().offset(caches.seek(in.node(), in.handle(), in.offset(), hole));
+  }
+
   // ---- directories
 
   void opendir(FuseThread t, FuseRequest in) throws Outcome {
     maybeMarkOpened(in);
     long handle = vfs.directories().open(inode(in));
     journal.onDirectoryOpened(handle, inode(in));
-    if (replyOpened(t, handle, 0) == -ENOENT) {
+    if (!t.reply().tryOpened(handle, 0)) {
       vfs.directories().release(handle);
     }
   }
@@ -250,7 +256,13 @@ final class FuseOperations {
   void readdir(FuseThread t, FuseRequest in) throws Outcome {
     DirectoryBuffer buffer = new DirectoryBuffer(in.data(in.askedBytes()), caches::shown);
     vfs.directories().read(in.handle(), in.offset(), false, buffer);
-    t.replied(fuse.fuse_reply_buf(t.request(), in.dataAddress(), buffer.sizeBytes()));
+    t.replyData(buffer.sizeBytes());
+  }
+
+  void readdirplus(FuseThread t, FuseRequest in) throws Outcome {
+    DirectoryPlusBuffer entries = new DirectoryPlusBuffer(in.data(in.askedBytes()), caches);
+    vfs.directories().read(in.handle(), in.offset(), false, entries);
+    t.replyData(entries.finish(in.node()));
   }
 
   void releasedir(FuseThread t, FuseRequest in) throws Outcome {
@@ -266,30 +278,19 @@ final class FuseOperations {
   // ---- replies
 
   private void made(FuseThread t, Attributes made) {
-    entry(t, caches.made(t.pid(), t.memory().node(), made));
-  }
-
-  private void entry(FuseThread t, Answer answer) {
-    t.replied(fuse.fuse_reply_entry(t.request(), t.memory().entry(answer)));
-  }
-
-  /** {@code fuse_open_out: handle 8 | flags 4 | pad 4}. libfuse 2 does not know all the flags. */
-  private int replyOpened(FuseThread t, long handle, int flags) {
-    int sizeBytes = 2 * Long.BYTES;
-    t.memory().data(sizeBytes).putLong(handle).putInt(flags).putInt(0);
-    return t.replied(fuse.fuse_reply_buf(t.request(), t.memory().dataAddress(), sizeBytes));
+    t.reply().entry(caches.made(t.pid(), t.memory().node(), made));
   }
 
   private void written(FuseThread t, FuseRequest in) {
     int size = in.askedBytes();
     // Before the answer, or the program's next append would wait for this thread.
     t.endTurn();
-    t.replied(fuse.fuse_reply_write(t.request(), size));
+    t.reply().size(size);
     vfs.operations().onWritten(size);
   }
 
   private void ok(FuseThread t) {
-    t.replied(fuse.fuse_reply_err(t.request(), 0));
+    t.reply().ok();
   }
 
   private long inode(FuseRequest in) {

@@ -1,10 +1,7 @@
 package io.lockstep.fs.fuse;
 
-import com.google.protobuf.ByteString;
 import com.kenai.jffi.MemoryIO;
 import com.kenai.jffi.PageManager;
-import io.lockstep.core.Check;
-import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.Write;
 import io.lockstep.fs.kernel.Write.Route;
 import io.lockstep.wire.message.Attributes;
@@ -17,34 +14,13 @@ import java.nio.ByteOrder;
 
 /**
  * Holds the memory of one request and its reply: the kernel's message as it was received, and room
- * for the structures that libfuse's reply functions take.
+ * for the data of the answer.
  *
  * <p>Confined to one FUSE thread.
  */
 final class FuseRequest extends KernelRequest implements AutoCloseable {
   private static final MemoryIO MEMORY = MemoryIO.getInstance();
   private static final long PAGE_BYTES = PageManager.getInstance().pageSize();
-
-  // struct fuse_entry_param
-  private static final int ENTRY_NODE = 0;
-  private static final int ENTRY_STAT = 16;
-  private static final int ENTRY_KEEP_ATTRIBUTES = ENTRY_STAT + StatLayout.STAT_BYTES;
-  private static final int ENTRY_KEEP_NAME = ENTRY_KEEP_ATTRIBUTES + 8;
-  private static final int ENTRY_BYTES = ENTRY_KEEP_NAME + 8;
-
-  // struct fuse_out_header, and two struct iovec: that header, and data
-  private static final int REPLY = 256;
-  private static final int REPLY_BYTES = 16;
-  private static final int PARTS = REPLY + REPLY_BYTES;
-  static final int REPLY_PARTS = 2;
-  private static final int NOTICE = 384;
-  private static final int STRUCT_BYTES = 512;
-
-  // struct fuse_file_info
-  private static final int FILE_BITS = 20;
-  private static final int FILE_HANDLE = 24;
-  private static final int FILE_LOCK_OWNER = 32;
-  private static final byte BIT_DIRECT_IO = 1;
 
   /** The most data in one request: the payload of one frame. */
   static final int DATA_BYTES_MAX = 1 << 20;
@@ -55,11 +31,9 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
   /** Most replies fit into this. The buffer grows when it has to. */
   private static final int DATA_BYTES = 128 << 10;
 
-  private final long structs = MEMORY.allocateMemory(STRUCT_BYTES, true);
+  private final long noticeAddress = MEMORY.allocateMemory(StoreNotice.BYTES, true);
   private final ByteBuffer notice =
-      MEMORY
-          .newDirectByteBuffer(structs + NOTICE, STRUCT_BYTES - NOTICE)
-          .order(ByteOrder.nativeOrder());
+      MEMORY.newDirectByteBuffer(noticeAddress, StoreNotice.BYTES).order(ByteOrder.nativeOrder());
   private final long request;
   private ThreadBuffer data;
   private ByteBuffer dataBuffer;
@@ -70,7 +44,6 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
    */
   FuseRequest(long request, int requestBytes) {
     super(MEMORY.newDirectByteBuffer(request, requestBytes));
-    Check.that(ENTRY_BYTES <= REPLY, "an entry takes %d bytes", ENTRY_BYTES);
     this.request = request;
     growData(DATA_BYTES);
   }
@@ -152,15 +125,6 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
     return CallerRights.of(pid(), caller());
   }
 
-  /** The bytes up to the next zero. */
-  ByteString name(long address) {
-    return nameAt(Math.toIntExact(address - request));
-  }
-
-  ByteString bytes(long address, int sizeBytes) {
-    return ByteString.copyFrom(bytes().slice(Math.toIntExact(address - request), sizeBytes));
-  }
-
   /** An empty buffer of this size, whose address is {@link #dataAddress}. */
   ByteBuffer data(int sizeBytes) {
     if (sizeBytes > dataBuffer.capacity()) {
@@ -178,69 +142,16 @@ final class FuseRequest extends KernelRequest implements AutoCloseable {
   }
 
   long noticeAddress() {
-    return structs + NOTICE;
+    return noticeAddress;
   }
 
   long dataAddress() {
     return data.address();
   }
 
-  /**
-   * A reply to this request as {@link #REPLY_PARTS} {@code struct iovec}.
-   *
-   * @param dataBytes so much of {@link #data} follows the header
-   */
-  long replyParts(int errno, int dataBytes) {
-    long header = structs + REPLY;
-    MEMORY.putInt(header, REPLY_BYTES + dataBytes);
-    MEMORY.putInt(header + 4, -errno);
-    MEMORY.putLong(header + 8, unique());
-    long parts = structs + PARTS;
-    MEMORY.putLong(parts, header);
-    MEMORY.putLong(parts + 8, REPLY_BYTES);
-    MEMORY.putLong(parts + 16, data.address());
-    MEMORY.putLong(parts + 24, dataBytes);
-    return parts;
-  }
-
-  /**
-   * A {@code struct fuse_entry_param}. Its generation is always 0, because the master never uses an
-   * inode number again.
-   */
-  long entry(Answer answer) {
-    MEMORY.putLong(structs + ENTRY_NODE, answer.node());
-    MEMORY.putDouble(structs + ENTRY_KEEP_ATTRIBUTES, answer.attributeSeconds());
-    MEMORY.putDouble(structs + ENTRY_KEEP_NAME, answer.nameSeconds());
-    StatLayout.putStat(structs + ENTRY_STAT, answer.attributes());
-    return structs;
-  }
-
-  long stat(Attributes attributes) {
-    StatLayout.putStat(structs + ENTRY_STAT, attributes);
-    return structs + ENTRY_STAT;
-  }
-
-  /** The kernel's number of the lock owner. Set in requests for locks. */
-  static long lockOwner(long fileInfo) {
-    return MEMORY.getLong(fileInfo + FILE_LOCK_OWNER);
-  }
-
-  static long handle(long fileInfo) {
-    return MEMORY.getLong(fileInfo + FILE_HANDLE);
-  }
-
-  /**
-   * Fills in the reply to a create. jnr-fuse's own structure has the bits of a file at the wrong
-   * offset, 16.
-   */
-  static void opened(long fileInfo, long handle, boolean direct) {
-    MEMORY.putLong(fileInfo + FILE_HANDLE, handle);
-    MEMORY.putByte(fileInfo + FILE_BITS, direct ? BIT_DIRECT_IO : 0);
-  }
-
   @Override
   public void close() {
-    MEMORY.freeMemory(structs);
+    MEMORY.freeMemory(noticeAddress);
     data.close();
   }
 }

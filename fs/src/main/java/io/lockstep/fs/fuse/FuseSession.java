@@ -86,7 +86,6 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private Pointer mountPoint;
   private Pointer channel;
   private Pointer session;
-  private RawRequests rawRequests;
   private Life.Use serving;
 
   /** Set before FUSE_INIT is answered. */
@@ -117,8 +116,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
             ThreadFate::of,
             this::exists,
             new MachineShutdown(vfs.clock())::isUnderWay);
-    this.operations = new FuseOperations(fuse, vfs, caches, journal, programs);
-    this.table = new OperationTable(operations, initialized::countDown);
+    this.operations = new FuseOperations(this, vfs, caches, journal, programs);
+    this.table = new OperationTable(operations);
   }
 
   /** Mounts and begins to serve. */
@@ -155,14 +154,13 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   private void newSession() throws MountFailed {
     String sessionOptions = SESSION_OPTIONS + ",max_background=" + readsMax(options.threadsMax());
-    session =
-        fuse.fuse_lowlevel_new(arguments(sessionOptions), table.memory(), table.sizeBytes(), null);
+    Pointer noOperations = memory(Long.BYTES);
+    session = fuse.fuse_lowlevel_new(arguments(sessionOptions), noOperations, Long.BYTES, null);
     if (session == null) {
       fuse.fuse_unmount(mountPoint, channel);
       throw new MountFailed("libfuse refused its session options: " + sessionOptions);
     }
     fuse.fuse_session_add_chan(session, channel);
-    rawRequests = new RawRequests(fuse, channel, operations.frame, caches, vfs);
   }
 
   private void startServing(int count) {
@@ -254,19 +252,31 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private void serveInit(FuseRequest request) {
     writesBackBeforeBypass = InitReply.offersDirectMappings(request);
     InitReply.serve(fuse, session, channel, request, vfs);
+    initialized.countDown();
   }
 
   private void serve(FuseRequest request) {
-    if (request.opcode() == KernelRequest.INTERRUPT) {
-      programs.onInterrupt(request.interrupted());
+    switch (request.opcode()) {
+      case KernelRequest.INIT -> serveInit(request);
+      case KernelRequest.INTERRUPT -> {
+        programs.onInterrupt(request.interrupted());
+        operations.locks.onInterrupt(request.interrupted());
+      }
+      case KernelRequest.FORGET, KernelRequest.BATCH_FORGET -> {
+        // The mount keeps nothing for a node.
+      }
+      default -> {
+        if (!table.tryServe(request)) {
+          // libfuse refuses it, and the kernel does without it.
+          fuse.fuse_session_process(session, request.address(), request.length(), channel);
+        }
+      }
     }
+  }
 
-    if (request.opcode() == KernelRequest.INIT) {
-      serveInit(request);
-    } else if (!rawRequests.serve(request)) {
-      request.maybeTurnIntoCreate();
-      fuse.fuse_session_process(session, request.address(), request.length(), channel);
-    }
+  @Override
+  public int send(long vectors, int count) {
+    return fuse.fuse_chan_send(channel, vectors, count);
   }
 
   @Override

@@ -1,11 +1,8 @@
 package io.lockstep.fs.fuse;
 
-import com.google.protobuf.ByteString;
-import io.lockstep.core.Check;
 import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.wire.message.Caller;
-import io.lockstep.wire.message.StatFilesystemReply;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,16 +11,16 @@ import jnr.ffi.Runtime;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes requests from the kernel one by one and serves each to the end. libfuse calls back on the
- * same thread, so an operation finds the memory of its request through the current thread. Confined
- * to its own thread, but for the methods of its interface.
+ * Takes requests from the kernel one by one and serves each to the end. An operation finds the
+ * memory of its request through the current thread. Confined to its own thread, but for the methods
+ * of its interface.
  */
 final class FuseThread extends Thread implements MappedWrites.Receiver {
   private static final int EINTR = 4;
   private static final int EAGAIN = 11;
 
   /** Where the threads of a mount get their requests. Safe for threads. */
-  interface Source {
+  interface Source extends FuseReply.Channel {
     /** The descriptor of /dev/fuse. */
     int device();
 
@@ -55,10 +52,8 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
   private final Journal.Slot requestSlot;
   private final FuseRequest memory;
   private final Pointer channelSlot;
-  private final Pointer statvfs;
+  private final FuseReply reply;
   private OperationLog.Slot slot;
-  private long request;
-  private boolean replied;
   private AppendOrder.@Nullable Append append;
   private volatile @Nullable MappedWrite mappedWrite;
 
@@ -83,14 +78,10 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
     this.memory = new FuseRequest(requestSlot.address(), FuseRequest.BYTES_MAX);
     Runtime runtime = Runtime.getSystemRuntime();
     this.channelSlot = runtime.getMemoryManager().allocateDirect(Long.BYTES, true);
-    this.statvfs = runtime.getMemoryManager().allocateDirect(StatLayout.STATVFS_BYTES, true);
+    this.reply = new FuseReply(source);
   }
 
   static FuseThread current() {
-    Check.that(
-        Thread.currentThread() instanceof FuseThread,
-        "libfuse called on thread %s",
-        Thread.currentThread().getName());
     return (FuseThread) Thread.currentThread();
   }
 
@@ -184,10 +175,6 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
     return memory;
   }
 
-  ByteString name(long address) {
-    return memory.name(address);
-  }
-
   Caller caller() {
     return memory.caller();
   }
@@ -197,18 +184,17 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
     return memory.pid();
   }
 
-  long request() {
-    return request;
+  FuseReply reply() {
+    return reply;
   }
 
-  long statvfs(StatFilesystemReply from) {
-    StatLayout.putStatvfs(statvfs, from);
-    return statvfs.address();
+  /** Answers with the first bytes of {@link FuseRequest#data}. */
+  void replyData(int sizeBytes) {
+    reply.data(memory.dataAddress(), sizeBytes);
   }
 
-  void begin(OperationLog.Kind kind, long ofRequest, long inode, long nowNs) {
-    request = ofRequest;
-    replied = false;
+  void begin(OperationLog.Kind kind, long inode, long nowNs) {
+    reply.begin(memory.unique());
     slot.begin(kind, inode, memory.pid(), nowNs);
   }
 
@@ -222,15 +208,5 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
 
   void end(boolean ok, long nowNs) {
     slot.end(ok, nowNs);
-  }
-
-  boolean hasReplied() {
-    return replied;
-  }
-
-  /** Notes that the kernel has its answer; returns what the reply function returned. */
-  int replied(int result) {
-    replied = true;
-    return result;
   }
 }

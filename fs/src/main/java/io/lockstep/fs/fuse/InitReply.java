@@ -37,6 +37,9 @@ final class InitReply {
    */
   private static final int EXPORT_SUPPORT = 1 << 4;
 
+  /** The kernel passes the locks of fcntl(2) and flock(2) on. */
+  private static final int LOCKS = 1 << 1 | 1 << 10;
+
   private static final int DO_READDIRPLUS = 1 << 13;
 
   /** The kernel asks for attributes only at the start of a listing, and while programs use them. */
@@ -68,7 +71,13 @@ final class InitReply {
   private static final int SETXATTR_EXT = 1 << 29;
 
   private static final int WANTED =
-      INIT_EXT | EXPORT_SUPPORT | ASYNC_DIO | PARALLEL_DIROPS | MAX_PAGES | HANDLE_KILLPRIV_V2;
+      INIT_EXT
+          | LOCKS
+          | EXPORT_SUPPORT
+          | ASYNC_DIO
+          | PARALLEL_DIROPS
+          | MAX_PAGES
+          | HANDLE_KILLPRIV_V2;
 
   private static final MemoryIO MEMORY = MemoryIO.getInstance();
   private static final int HEADER_BYTES = 16;

@@ -1,9 +1,14 @@
 package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.fs.locks.LockSpec;
+import io.lockstep.fs.vfs.AttributeChange;
+import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.RenameMode;
+import io.lockstep.wire.message.Timestamp;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
@@ -19,9 +24,12 @@ import java.nio.ByteOrder;
  *   fuse_lseek_in     handle 8 | offset 8 | whence 4
  *   fuse_rename_in    new parent 8 | in RENAME2: flags 4 | pad 4 | names
  *   fuse_setxattr_in  size 4 | flags 4 | in the long form: more flags 4 | pad 4 | name
- *   fuse_setattr_in   valid 4
+ *   fuse_setattr_in   valid 4 | pad 4 | handle 8 | size 8 | lock owner 8 | atime, mtime, ctime 8 each |
+ *                     their nanoseconds 4 each | mode 4 | pad 4 | uid 4 | gid 4
+ *   fuse_link_in      node of the file 8 | name
+ *   fuse_lk_in        handle 8 | owner 8 | first byte 8 | last byte 8 | type 4 | pid 4 | flags 4
  *   fuse_open_in      flags 4 | more flags 4
- *   fuse_create_in    flags 4 | mode 4 | umask 4
+ *   fuse_create_in    flags 4 | mode 4 | umask 4 | pad 4 | name
  *   fuse_mkdir_in     mode 4 | umask 4 | name
  *   fuse_mknod_in     mode 4 | device 4 | umask 4 | pad 4 | name
  *   fuse_access_in    mode 4
@@ -45,16 +53,34 @@ public class KernelRequest {
   public static final int RELEASEDIR = 29;
   public static final int SETLK = 32;
   public static final int SETLKW = 33;
+  static final int LOOKUP = 1;
   static final int FORGET = 2;
+  static final int GETATTR = 3;
+  static final int SETATTR = 4;
+  static final int READLINK = 5;
+  static final int SYMLINK = 6;
   static final int MKNOD = 8;
   static final int MKDIR = 9;
+  static final int UNLINK = 10;
+  static final int RMDIR = 11;
   static final int RENAME = 12;
+  static final int LINK = 13;
+  static final int OPEN = 14;
+  static final int STATFS = 17;
   static final int SETXATTR = 21;
   static final int GETXATTR = 22;
+  static final int LISTXATTR = 23;
+  static final int REMOVEXATTR = 24;
+  static final int OPENDIR = 27;
+  static final int READDIR = 28;
+  static final int FSYNCDIR = 30;
+  static final int GETLK = 31;
+  static final int ACCESS = 34;
   static final int CREATE = 35;
   static final int INTERRUPT = 36;
   static final int IOCTL = 39;
   static final int BATCH_FORGET = 42;
+  static final int FALLOCATE = 43;
   static final int READDIRPLUS = 44;
   static final int RENAME2 = 45;
   static final int LSEEK = 46;
@@ -64,6 +90,7 @@ public class KernelRequest {
 
   private static final int BODY = 40;
 
+  private static final int SETATTR_HANDLE = 1 << 6;
   private static final int SETATTR_KILLS = 1 << 11;
   private static final int OPEN_KILLS = 1;
   private static final int WRITE_KILLS = 1 << 2;
@@ -96,13 +123,6 @@ public class KernelRequest {
     return bytes.getInt(4);
   }
 
-  /** libfuse 2 does not know TMPFILE, which is a CREATE of the name "/". */
-  void maybeTurnIntoCreate() {
-    if (opcode() == TMPFILE) {
-      bytes.putInt(4, CREATE);
-    }
-  }
-
   /** The kernel's number of the request, which it never uses again. */
   public long unique() {
     return bytes.getLong(8);
@@ -110,6 +130,11 @@ public class KernelRequest {
 
   public long node() {
     return bytes.getLong(16);
+  }
+
+  /** The node that the operation is about. The header of a LINK names the directory instead. */
+  long subject() {
+    return opcode() == LINK ? bytes.getLong(BODY) : node();
   }
 
   int uid() {
@@ -162,14 +187,14 @@ public class KernelRequest {
   }
 
   int mode() {
-    return bytes.getInt(BODY);
+    return bytes.getInt(opcode() == CREATE || opcode() == TMPFILE ? BODY + 4 : BODY);
   }
 
   long device() {
     return Integer.toUnsignedLong(bytes.getInt(BODY + 4));
   }
 
-  /** The first name. That of SETXATTR is found only in the long form. */
+  /** The first name. */
   ByteString name() {
     return nameAt(namesStart());
   }
@@ -181,13 +206,14 @@ public class KernelRequest {
 
   private int namesStart() {
     return switch (opcode()) {
-      case MKDIR, RENAME, GETXATTR -> BODY + 8;
-      case MKNOD, RENAME2, SETXATTR -> BODY + 16;
+      case MKDIR, RENAME, LINK, GETXATTR -> BODY + 8;
+      case MKNOD, RENAME2, CREATE, TMPFILE -> BODY + 16;
+      case SETXATTR -> BODY + (isLongSetxattr() ? 16 : 8);
       default -> BODY;
     };
   }
 
-  ByteString nameAt(int start) {
+  private ByteString nameAt(int start) {
     int end = start;
     while (bytes.get(end) != 0) {
       end++;
@@ -243,6 +269,88 @@ public class KernelRequest {
 
   int xattrBytes() {
     return bytes.getInt(BODY);
+  }
+
+  int xattrFlags() {
+    return bytes.getInt(BODY + 4);
+  }
+
+  ByteString xattrValue() {
+    return ByteString.copyFrom(bytes.slice(length() - xattrBytes(), xattrBytes()));
+  }
+
+  /** Both forms end with the value. Only in the short one does a name fill the room before it. */
+  boolean isLongSetxattr() {
+    return BODY + 8 + nameAt(BODY + 8).size() + 1 != length() - xattrBytes();
+  }
+
+  boolean isFlock() {
+    return (bytes.getInt(BODY + 40) & 1) != 0;
+  }
+
+  int lockType() {
+    return bytes.getInt(BODY + 32);
+  }
+
+  /** The lock that a GETLK, SETLK or SETLKW is about. */
+  LockSpec lock(long inode) throws Outcome {
+    long owner = bytes.getLong(BODY + 8);
+    if (isFlock()) {
+      return new LockSpec(inode, true, owner, 0, Long.MAX_VALUE, pid());
+    }
+    long start = bytes.getLong(BODY + 16);
+    long last = bytes.getLong(BODY + 24);
+    long end = last == Long.MAX_VALUE ? last : last + 1;
+    if (start < 0 || end <= start) {
+      throw new Outcome(ErrorCode.INVALID_ARGUMENT, "lock of the bytes " + start + " to " + last);
+    }
+    return new LockSpec(inode, false, owner, start, end, bytes.getInt(BODY + 36));
+  }
+
+  /** SETATTR: the attributes that it sets, as bits such as {@link LinuxFlags#SET_MODE}. */
+  int setBits() {
+    return bytes.getInt(BODY) & LinuxFlags.SET_ANY;
+  }
+
+  /** SETATTR: only ftruncate has a handle. */
+  long truncatingHandle() {
+    return (bytes.getInt(BODY) & SETATTR_HANDLE) == 0 ? Files.NO_HANDLE : bytes.getLong(BODY + 8);
+  }
+
+  /** What a SETATTR changes. */
+  AttributeChange change() {
+    int set = setBits();
+    AttributeChange change = new AttributeChange();
+    if ((set & LinuxFlags.SET_MODE) != 0) {
+      change.mode(bytes.getInt(BODY + 68) & 07777);
+    }
+    if ((set & LinuxFlags.SET_UID) != 0) {
+      change.uid(bytes.getInt(BODY + 76));
+    }
+    if ((set & LinuxFlags.SET_GID) != 0) {
+      change.gid(bytes.getInt(BODY + 80));
+    }
+    if ((set & LinuxFlags.SET_SIZE) != 0) {
+      change.size(bytes.getLong(BODY + 16));
+    }
+    if ((set & LinuxFlags.SET_ATIME_NOW) != 0) {
+      change.atimeNow();
+    } else if ((set & LinuxFlags.SET_ATIME) != 0) {
+      change.atime(time(BODY + 32, BODY + 56));
+    }
+    if ((set & LinuxFlags.SET_MTIME_NOW) != 0) {
+      change.mtimeNow();
+    } else if ((set & LinuxFlags.SET_MTIME) != 0) {
+      change.mtime(time(BODY + 40, BODY + 60));
+    }
+    return change;
+  }
+
+  private Timestamp time(int secondsAt, int nanosAt) {
+    return Timestamp.newBuilder()
+        .setSeconds(bytes.getLong(secondsAt))
+        .setNanos(bytes.getInt(nanosAt))
+        .build();
   }
 
   long closingOwner() {

@@ -26,6 +26,15 @@ public final class LinuxFlags {
   static final int SET_MTIME = 1 << 5;
   static final int SET_ATIME_NOW = 1 << 7;
   static final int SET_MTIME_NOW = 1 << 8;
+  static final int SET_ANY =
+      SET_MODE
+          | SET_UID
+          | SET_GID
+          | SET_SIZE
+          | SET_ATIME
+          | SET_MTIME
+          | SET_ATIME_NOW
+          | SET_MTIME_NOW;
 
   static final int SEEK_DATA = 3;
   static final int SEEK_HOLE = 4;
@@ -104,8 +113,11 @@ public final class LinuxFlags {
    * file at once, unless they make it longer. The eager lock orders those that overlap.
    */
   static int openReply(int flags) {
-    return (bypassesPages(flags) ? FOPEN_DIRECT_IO : 0)
-        | (isDirect(flags) ? FOPEN_PARALLEL_DIRECT_WRITES : 0);
+    return createReply(flags) | (isDirect(flags) ? FOPEN_PARALLEL_DIRECT_WRITES : 0);
+  }
+
+  static int createReply(int flags) {
+    return bypassesPages(flags) ? FOPEN_DIRECT_IO : 0;
   }
 
   /**

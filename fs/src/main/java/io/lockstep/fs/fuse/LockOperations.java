@@ -1,6 +1,5 @@
 package io.lockstep.fs.fuse;
 
-import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.calls.CallWait;
@@ -8,7 +7,6 @@ import io.lockstep.fs.kernel.LockOwnerKind;
 import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.fs.vfs.Locks;
-import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.FileLockRow;
 import io.lockstep.wire.message.LockAction;
@@ -23,45 +21,25 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
-import jnr.ffi.Pointer;
-import jnr.ffi.Runtime;
 
 /**
  * Serves the kernel's requests for locks. A program may wait for a lock without end, and no FUSE
  * thread waits with it (P12): the thread that receives lockd's answer replies to the kernel.
  *
- * <p>libfuse frees a request when it is answered. The interrupt function of a request is therefore
- * set before anything can answer it, and finds the request by a number that is never used again.
+ * <p>Another thread may take the interrupt of a request before that is pending. So each of the two
+ * first leaves its own record, and then looks for the other one.
  *
  * <p>Guarded by the concurrent map of its requests, and each request by its own monitor.
  */
 final class LockOperations {
-  private static final MemoryIO MEMORY = MemoryIO.getInstance();
-
-  // struct flock
-  private static final int TYPE = 0;
-  private static final int WHENCE = 2;
-  private static final int START = 8;
-  private static final int LENGTH = 16;
-  private static final int PID = 24;
-  private static final int FLOCK_BYTES = 32;
-
-  private static final short F_RDLCK = 0;
-  private static final short F_WRLCK = 1;
-  private static final short F_UNLCK = 2;
-
-  // flock(2)
-  private static final int LOCK_SH = 1;
-  private static final int LOCK_EX = 2;
-  private static final int LOCK_NB = 4;
-  private static final int LOCK_UN = 8;
+  private static final int F_RDLCK = 0;
+  private static final int F_WRLCK = 1;
+  private static final int F_UNLCK = 2;
 
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(5);
 
   /** A request that the kernel waits for. */
   private static final class Pending {
-    final long request;
     final int thread;
 
     /** Whether any signal ends it, as it ends a wait for another owner's lock. */
@@ -72,11 +50,9 @@ final class LockOperations {
     /** The first try, and the one after a circle. Their threads add them in any order. */
     final List<LockOperation> operations = new ArrayList<>(2);
 
-    final Object registration = new Object();
     boolean interrupted;
 
-    Pending(long request, int thread, boolean interruptible, Runnable onAnswered) {
-      this.request = request;
+    Pending(int thread, boolean interruptible, Runnable onAnswered) {
       this.thread = thread;
       this.interruptible = interruptible;
       this.onAnswered = onAnswered;
@@ -99,26 +75,27 @@ final class LockOperations {
           new LinkedBlockingQueue<>(),
           task -> new Thread(task, "lock-circles"));
 
-  private final FuseLibrary fuse;
+  private final ThreadLocal<FuseReply> replies;
   private final RequestFrame frame;
   private final Vfs vfs;
   private final WaitingPrograms programs;
   private final Locks locks;
   private final Journal journal;
+
+  /** By the kernel's number of the request. */
   private final ConcurrentHashMap<Long, Pending> pending = new ConcurrentHashMap<>();
-  private final AtomicLong lastNumber = new AtomicLong();
+
   private final AtomicLong unanswered = new AtomicLong();
-  private final Callbacks.With2 onInterrupt = this::interrupt;
-  private final Pointer interruptFunction =
-      Runtime.getSystemRuntime()
-          .getClosureManager()
-          .getClosurePointer(Callbacks.With2.class, onInterrupt);
 
   LockOperations(
-      FuseLibrary fuse, RequestFrame frame, Vfs vfs, Journal journal, WaitingPrograms programs) {
+      FuseReply.Channel channel,
+      RequestFrame frame,
+      Vfs vfs,
+      Journal journal,
+      WaitingPrograms programs) {
     this.vfs = vfs;
     this.programs = programs;
-    this.fuse = fuse;
+    this.replies = ThreadLocal.withInitial(() -> new FuseReply(channel));
     this.frame = frame;
     this.locks = vfs.locks();
     this.journal = journal;
@@ -126,54 +103,26 @@ final class LockOperations {
 
   // ---- requests
 
-  void setlk(long request, long node, long fileInfo, long lock, int sleep) {
-    frame.serve(
-        Kind.SETLK,
-        request,
-        node,
-        t -> set(t, spec(node, fileInfo, lock), action(MEMORY.getShort(lock + TYPE)), sleep));
-  }
-
-  void flock(long request, long node, long fileInfo, int operation) {
-    frame.serve(
-        Kind.FLOCK,
-        request,
-        node,
-        t -> {
-          long owner = FuseRequest.lockOwner(fileInfo);
-          LockSpec spec =
-              new LockSpec(frame.inode(node), true, owner, 0, Long.MAX_VALUE, t.memory().pid());
-          LockAction action =
-              switch (operation & ~LOCK_NB) {
-                case LOCK_SH -> LockAction.LOCK_READ;
-                case LOCK_EX -> LockAction.LOCK_WRITE;
-                case LOCK_UN -> LockAction.UNLOCK;
-                default ->
-                    throw new Outcome(ErrorCode.INVALID_ARGUMENT, "flock operation " + operation);
-              };
-          int sleep = (operation & LOCK_NB) == 0 ? 1 : 0;
-          set(t, spec, action, sleep);
-        });
-  }
-
   /** From here on, whoever removes the request from {@link #pending} answers it. */
   private Pending defer(FuseThread t, long number, boolean interruptible) {
-    Pending entry = new Pending(t.request(), t.pid(), interruptible, journal.onDeferred());
+    Pending entry = new Pending(t.pid(), interruptible, journal.onDeferred());
     pending.put(number, entry);
     unanswered.incrementAndGet();
-    t.replied(0);
-    // The monitor keeps a look at the program from answering before this call has returned.
-    synchronized (entry.registration) {
-      fuse.fuse_req_interrupt_func(t.request(), interruptFunction, number);
+    t.reply().defer();
+    if (programs.wasInterrupted(number)) {
+      onInterrupt(number);
     }
     return entry;
   }
 
-  private void set(FuseThread t, LockSpec spec, LockAction action, int sleep) throws Outcome {
-    long handle = t.memory().handle();
+  /** Serves fcntl(2) and flock(2). */
+  void setlk(FuseThread t, FuseRequest in) throws Outcome {
+    LockSpec spec = in.lock(frame.inode(in.node()));
+    LockAction action = action(in.lockType());
+    long handle = in.handle();
     frame.fences().beforeLock(handle, spec, action, () -> !locks.owesLoss(handle));
-    long number = lastNumber.incrementAndGet();
-    boolean blocking = sleep != 0 && action != LockAction.UNLOCK;
+    long number = in.unique();
+    boolean blocking = in.opcode() == KernelRequest.SETLKW && action != LockAction.UNLOCK;
     Pending entry = defer(t, number, blocking || !vfs.waits().isPatient());
 
     Call call = new Call(number, t.memory().pid(), handle, spec, action);
@@ -226,23 +175,21 @@ final class LockOperations {
 
   /** Replies to the kernel, unless that is done. Any thread may call. */
   private void answer(long number, ErrorCode code) {
-    answer(number, request -> fuse.fuse_reply_err(request, RequestFrame.errno(code)));
+    answer(number, reply -> reply.errno(RequestFrame.errno(code)));
   }
 
-  private void answer(long number, LongConsumer reply) {
+  private void answer(long number, Consumer<FuseReply> reply) {
     Pending entry = pending.remove(number);
     if (entry == null) {
       return;
     }
-    reply.accept(entry.request);
+    reply.accept(replies.get().begin(number));
     entry.onAnswered.run();
     unanswered.decrementAndGet();
   }
 
-  /**
-   * Called by libfuse on the thread that took the interrupt; the request may be answered already.
-   */
-  private void interrupt(long request, long number) {
+  /** The caller of any request has got a signal. {@link WaitingPrograms} must know that already. */
+  void onInterrupt(long number) {
     Pending entry = pending.get(number);
     if (entry == null) {
       return;
@@ -272,9 +219,7 @@ final class LockOperations {
 
   private void giveUp(long number, Pending entry) {
     cancel(entry);
-    synchronized (entry.registration) {
-      answer(number, ErrorCode.TIMED_OUT);
-    }
+    answer(number, ErrorCode.TIMED_OUT);
   }
 
   private void cancel(Pending entry) {
@@ -284,58 +229,34 @@ final class LockOperations {
     }
   }
 
-  void getlk(long request, long node, long fileInfo, long lock) {
-    frame.serve(
-        Kind.GETLK,
-        request,
-        node,
-        t -> {
-          LockAction action = action(MEMORY.getShort(lock + TYPE));
-          LockSpec spec = spec(node, fileInfo, lock);
-          long number = lastNumber.incrementAndGet();
-          defer(t, number, false);
-          locks.test(
-              spec,
-              action,
-              () -> pending.containsKey(number),
-              (code, found) -> {
-                if (code.isOk()) {
-                  answer(number, asked -> answerTest(asked, found));
-                } else {
-                  answer(number, code);
-                }
-              });
+  void getlk(FuseThread t, FuseRequest in) throws Outcome {
+    LockAction action = action(in.lockType());
+    LockSpec spec = in.lock(frame.inode(in.node()));
+    long number = in.unique();
+    defer(t, number, false);
+    locks.test(
+        spec,
+        action,
+        () -> pending.containsKey(number),
+        (code, found) -> {
+          if (code.isOk()) {
+            answer(number, reply -> answerTest(reply, found));
+          } else {
+            answer(number, code);
+          }
         });
   }
 
-  private void answerTest(long request, FileLockRow found) {
-    Pointer lock = Runtime.getSystemRuntime().getMemoryManager().allocateDirect(FLOCK_BYTES, true);
+  private static void answerTest(FuseReply reply, FileLockRow found) {
     if (found == null) {
-      lock.putShort(TYPE, F_UNLCK);
+      reply.lock(0, 0, F_UNLCK, 0);
     } else {
-      boolean toEnd = found.getEnd() == Long.MAX_VALUE;
-      lock.putShort(TYPE, found.getWrite() ? F_WRLCK : F_RDLCK);
-      lock.putShort(WHENCE, (short) 0);
-      lock.putLong(START, found.getStart());
-      lock.putLong(LENGTH, toEnd ? 0 : found.getEnd() - found.getStart());
-      lock.putInt(PID, found.getPid());
+      long last = found.getEnd() == Long.MAX_VALUE ? Long.MAX_VALUE : found.getEnd() - 1;
+      reply.lock(found.getStart(), last, found.getWrite() ? F_WRLCK : F_RDLCK, found.getPid());
     }
-    fuse.fuse_reply_lock(request, lock.address());
   }
 
-  private LockSpec spec(long node, long fileInfo, long lock) throws Outcome {
-    long start = MEMORY.getLong(lock + START);
-    long length = MEMORY.getLong(lock + LENGTH);
-    long end = length == 0 ? Long.MAX_VALUE : start + length;
-    if (start < 0 || end <= start) {
-      throw new Outcome(ErrorCode.INVALID_ARGUMENT, "lock of " + length + " bytes at " + start);
-    }
-    int pid = MEMORY.getInt(lock + PID);
-    long owner = FuseRequest.lockOwner(fileInfo);
-    return new LockSpec(frame.inode(node), false, owner, start, end, pid);
-  }
-
-  private static LockAction action(short type) throws Outcome {
+  private static LockAction action(int type) throws Outcome {
     return switch (type) {
       case F_RDLCK -> LockAction.LOCK_READ;
       case F_WRLCK -> LockAction.LOCK_WRITE;
@@ -364,8 +285,8 @@ final class LockOperations {
   }
 
   /**
-   * Waits until every request is answered; false if that takes too long. Until then libfuse needs
-   * their memory.
+   * Waits until every request is answered; false if that takes too long. Until then the channel
+   * must stay open.
    */
   boolean awaitIdle(long timeoutNs) {
     long deadlineNs = System.nanoTime() + timeoutNs;

@@ -1,95 +1,78 @@
 package io.lockstep.fs.fuse;
 
-import io.lockstep.fs.fuse.Callbacks.With1;
-import io.lockstep.fs.fuse.Callbacks.With2;
-import io.lockstep.fs.fuse.Callbacks.With3;
-import io.lockstep.fs.fuse.Callbacks.With4;
-import io.lockstep.fs.fuse.Callbacks.With4Int;
-import io.lockstep.fs.fuse.Callbacks.With5Int;
-import io.lockstep.fs.fuse.Callbacks.With5IntFourth;
-import io.lockstep.fs.fuse.Callbacks.With6Int;
+import io.lockstep.fs.fuse.RequestFrame.Operation;
 import io.lockstep.fs.vfs.OperationLog.Kind;
-import java.util.ArrayList;
-import java.util.List;
-import jnr.ffi.Pointer;
-import jnr.ffi.Runtime;
 
 /**
- * libfuse's {@code struct fuse_lowlevel_ops}: one function pointer for each operation, in the order
- * of {@code fuse_lowlevel.h} of 2.9. If an operation is missing, libfuse answers ENOSYS, and the
- * kernel does without it. Immutable.
+ * Finds the operation for each request of the kernel.
+ *
+ * <p>To add one: its number and fields in {@link KernelRequest}, a line here, and a method that
+ * decodes, calls the vfs once, and replies. Immutable.
  */
 final class OperationTable {
-  private static final int SLOTS = 41;
+  private record Row(Kind kind, Operation operation) {}
 
-  /** Keeps the callbacks reachable. Otherwise their native functions would be freed. */
-  private final List<Object> closures = new ArrayList<>();
+  private final FuseOperations to;
+  private final Row[] rows = new Row[KernelRequest.STATX + 1];
 
-  private final RequestFrame frame;
-  private final Runtime runtime = Runtime.getSystemRuntime();
-  private final Pointer memory =
-      runtime.getMemoryManager().allocateDirect(SLOTS * Long.BYTES, true);
-
-  /** Fills the table. {@code onInit} runs at the first request of the kernel. */
-  OperationTable(FuseOperations to, Runnable onInit) {
-    this.frame = to.frame;
-    slot(0, With2.class, (userData, connection) -> onInit.run());
-    slot(1, With1.class, userData -> {});
-    slot(2, Kind.LOOKUP, to::lookup);
-    slot(3, With3.class, to::forget);
-    slot(4, Kind.GETATTR, to::getattr);
-    slot(5, With5IntFourth.class, to.changes::setattr);
-    slot(6, Kind.READLINK, to::readlink);
-    slot(7, Kind.MKNOD, to::mknod);
-    slot(8, Kind.MKDIR, to::mkdir);
-    slot(9, Kind.UNLINK, to::unlink);
-    slot(10, Kind.RMDIR, to::rmdir);
-    slot(11, Kind.SYMLINK, to::symlink);
-    slot(12, Kind.RENAME, to::rename);
-    slot(13, With4.class, to::link);
-    slot(14, Kind.OPEN, to::open);
-    slot(15, Kind.READ, to::read);
-    slot(16, Kind.WRITE, to::write);
-    slot(17, Kind.FLUSH, to::flush);
-    slot(18, Kind.RELEASE, to::release);
-    slot(19, Kind.FSYNC, to::fsync);
-    slot(20, Kind.OPENDIR, to::opendir);
-    slot(21, Kind.READDIR, to::readdir);
-    slot(22, Kind.RELEASEDIR, to::releasedir);
-    slot(23, Kind.FSYNCDIR, to::fsyncdir);
-    slot(24, Kind.STATFS, to::statfs);
-    slot(25, With6Int.class, to.xattrs::setxattr);
-    slot(26, Kind.GETXATTR, to.xattrs::getxattr);
-    slot(27, Kind.LISTXATTR, to.xattrs::listxattr);
-    slot(28, Kind.REMOVEXATTR, to.xattrs::removexattr);
-    slot(29, Kind.ACCESS, to::access);
-    slot(30, With5IntFourth.class, to::create);
-    slot(31, With4.class, to.locks::getlk);
-    slot(32, With5Int.class, to.locks::setlk);
-    slot(39, With4Int.class, to.locks::flock);
-    slot(40, Kind.FALLOCATE, to::fallocate);
+  OperationTable(FuseOperations to) {
+    this.to = to;
+    add(KernelRequest.LOOKUP, Kind.LOOKUP, to::lookup);
+    add(KernelRequest.GETATTR, Kind.GETATTR, to::getattr);
+    add(KernelRequest.SETATTR, Kind.SETATTR, to.changes::setattr);
+    add(KernelRequest.READLINK, Kind.READLINK, to::readlink);
+    add(KernelRequest.SYMLINK, Kind.SYMLINK, to::symlink);
+    add(KernelRequest.MKNOD, Kind.MKNOD, to::mknod);
+    add(KernelRequest.MKDIR, Kind.MKDIR, to::mkdir);
+    add(KernelRequest.UNLINK, Kind.UNLINK, to::unlink);
+    add(KernelRequest.RMDIR, Kind.RMDIR, to::rmdir);
+    add(KernelRequest.RENAME, Kind.RENAME, to::rename);
+    add(KernelRequest.RENAME2, Kind.RENAME, to::rename);
+    add(KernelRequest.LINK, Kind.LINK, to::link);
+    add(KernelRequest.OPEN, Kind.OPEN, to::open);
+    add(KernelRequest.READ, Kind.READ, to::read);
+    add(KernelRequest.WRITE, Kind.WRITE, to::write);
+    add(KernelRequest.STATFS, Kind.STATFS, to::statfs);
+    add(KernelRequest.RELEASE, Kind.RELEASE, to::release);
+    add(KernelRequest.FSYNC, Kind.FSYNC, to::fsync);
+    add(KernelRequest.SETXATTR, Kind.SETXATTR, to.xattrs::setxattr);
+    add(KernelRequest.GETXATTR, Kind.GETXATTR, to.xattrs::getxattr);
+    add(KernelRequest.LISTXATTR, Kind.LISTXATTR, to.xattrs::listxattr);
+    add(KernelRequest.REMOVEXATTR, Kind.REMOVEXATTR, to.xattrs::removexattr);
+    add(KernelRequest.FLUSH, Kind.FLUSH, to::flush);
+    add(KernelRequest.OPENDIR, Kind.OPENDIR, to::opendir);
+    add(KernelRequest.READDIR, Kind.READDIR, to::readdir);
+    add(KernelRequest.READDIRPLUS, Kind.READDIR, to::readdirplus);
+    add(KernelRequest.RELEASEDIR, Kind.RELEASEDIR, to::releasedir);
+    add(KernelRequest.FSYNCDIR, Kind.FSYNCDIR, to::fsyncdir);
+    add(KernelRequest.GETLK, Kind.GETLK, to.locks::getlk);
+    add(KernelRequest.ACCESS, Kind.ACCESS, to::access);
+    add(KernelRequest.CREATE, Kind.CREATE, to::create);
+    add(KernelRequest.TMPFILE, Kind.CREATE, to::create);
+    add(KernelRequest.FALLOCATE, Kind.FALLOCATE, to::fallocate);
+    add(KernelRequest.LSEEK, Kind.LSEEK, to::lseek);
+    add(KernelRequest.SYNCFS, Kind.FSYNCDIR, to::syncfs);
+    add(KernelRequest.STATX, Kind.GETATTR, to::statx);
   }
 
-  /** For an operation that reads its request itself, and ignores libfuse's other arguments. */
-  private void slot(int index, Kind kind, RequestFrame.Operation operation) {
-    RequestFrame.Body body = t -> operation.run(t, t.memory());
-    slot(
-        index,
-        With1.class,
-        request -> frame.serve(kind, request, FuseThread.current().memory().node(), body));
+  private void add(int opcode, Kind kind, Operation operation) {
+    rows[opcode] = new Row(kind, operation);
   }
 
-  private <T> void slot(int index, Class<T> shape, T callback) {
-    closures.add(callback);
-    memory.putPointer(
-        (long) index * Long.BYTES, runtime.getClosureManager().getClosurePointer(shape, callback));
-  }
-
-  Pointer memory() {
-    return memory;
-  }
-
-  int sizeBytes() {
-    return SLOTS * Long.BYTES;
+  /** Serves the request on the thread that received it. Returns false if it has no operation. */
+  boolean tryServe(KernelRequest request) {
+    int opcode = request.opcode();
+    if (opcode < rows.length && rows[opcode] != null) {
+      to.frame.serve(rows[opcode].kind, rows[opcode].operation);
+    } else if (opcode == KernelRequest.SETLK || opcode == KernelRequest.SETLKW) {
+      to.frame.serve(request.isFlock() ? Kind.FLOCK : Kind.SETLK, to.locks::setlk);
+    } else if (opcode == KernelRequest.IOCTL && FlagOperations.isGet(request.ioctlCommand())) {
+      to.frame.serve(Kind.GETXATTR, (t, in) -> t.replyData(to.flags.get(in)));
+    } else if (opcode == KernelRequest.IOCTL && FlagOperations.isSet(request.ioctlCommand())) {
+      to.frame.serve(Kind.SETXATTR, (t, in) -> t.replyData(to.flags.set(in)));
+    } else {
+      return false;
+    }
+    return true;
   }
 }

@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * What all kernel requests have in common: each is recorded, and a failure becomes an errno. No
- * exception ever reaches libfuse. Safe for threads.
+ * exception ends its thread. Safe for threads.
  */
 final class RequestFrame {
   private static final Logger LOG = LoggerFactory.getLogger(RequestFrame.class);
@@ -22,29 +22,17 @@ final class RequestFrame {
   private static final int EAGAIN = 11;
 
   /** The part of an operation that may fail. */
-  interface Body {
-    void run(FuseThread thread) throws Outcome;
-  }
-
-  /** The same, given the request of the thread. */
   interface Operation {
     void run(FuseThread thread, FuseRequest request) throws Outcome;
   }
 
-  /** Tells the kernel that the request of a thread failed. */
-  interface Refusal {
-    void send(FuseThread thread, int errno);
-  }
-
-  private final FuseLibrary fuse;
   private final Vfs vfs;
   private final KernelCaches caches;
   private final LockFences fences;
   private final VanishedNodes vanished = new VanishedNodes();
   private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
-  RequestFrame(FuseLibrary fuse, Vfs vfs, KernelCaches caches, Journal journal) {
-    this.fuse = fuse;
+  RequestFrame(Vfs vfs, KernelCaches caches, Journal journal) {
     this.vfs = vfs;
     this.caches = caches;
     this.fences = new LockFences(journal);
@@ -70,24 +58,19 @@ final class RequestFrame {
     }
   }
 
-  /** Serves a request of libfuse. */
-  void serve(Kind kind, long request, long node, Body body) {
-    serve(kind, request, node, body, (t, errno) -> t.replied(fuse.fuse_reply_err(request, errno)));
-  }
-
   /**
-   * Runs the body. If it throws before it has replied, the reply is an errno.
-   *
-   * @param request of libfuse; 0 = libfuse does not know it
+   * Serves the request of this thread. If the operation throws before it has replied, the reply is
+   * an errno.
    */
-  void serve(Kind kind, long request, long node, Body body, Refusal refusal) {
+  void serve(Kind kind, Operation operation) {
     FuseThread thread = FuseThread.current();
-    thread.begin(kind, request, inode(node), vfs.clock().nowNs());
+    long node = thread.memory().subject();
+    thread.begin(kind, inode(node), vfs.clock().nowNs());
     caches.onRequest(thread.memory().pid(), kind, node);
     int errno = 0;
     try {
       checkFences(kind, node, thread.memory());
-      body.run(thread);
+      operation.run(thread, thread.memory());
     } catch (Outcome e) {
       errno = errno(vanished.onFailed(thread.memory().pid(), kind, node, e.code()));
     } catch (BrokenInvariant e) {
@@ -99,11 +82,11 @@ final class RequestFrame {
         LOG.error("{} of inode {} failed; said once for each kind", kind, inode(node), e);
       }
     }
-    if (errno != 0 && !thread.hasReplied()) {
+    if (errno != 0 && thread.reply().isOwed()) {
       if (errno == EIO || errno == ErrorCode.TIMED_OUT.errno()) {
         thread.onFailed(vfs.clock().nowNs());
       }
-      refusal.send(thread, errno);
+      thread.reply().errno(errno);
     }
     thread.end(errno == 0, vfs.clock().nowNs());
   }

@@ -55,6 +55,10 @@ final class WaitingPrograms {
     interrupts.set(index(request / 2), request);
   }
 
+  boolean wasInterrupted(long request) {
+    return interrupts.get(index(request / 2)) == request;
+  }
+
   /** Whether a thread that got a signal at this time has to be let go. */
   boolean hasLeft(int thread, long signalledNs) {
     ThreadFate fate = fates.apply(thread);
@@ -117,7 +121,7 @@ final class WaitingPrograms {
         return thread != 0 && !exists.test(thread);
       }
       long number = request.unique();
-      if (signalled != number && interrupts.get(index(number / 2)) == number) {
+      if (signalled != number && wasInterrupted(number)) {
         signalled = number;
         signalledNs = clock.nowNs();
       }

@@ -7,7 +7,6 @@ import io.lockstep.fs.fuse.AllowedChanges.Action;
 import io.lockstep.fs.fuse.CallerRights.Change;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.vfs.InlineXattr;
-import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.Owner;
 import io.lockstep.wire.posix.InodeFlags;
@@ -19,44 +18,33 @@ final class XattrOperations {
   private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
   private static final ByteString USER = ByteString.copyFromUtf8("user.");
 
-  private final FuseLibrary fuse;
   private final RequestFrame frame;
   private final Vfs vfs;
   private final KernelCaches caches;
   private final AllowedChanges allowed;
 
-  XattrOperations(FuseLibrary fuse, RequestFrame frame, Vfs vfs, KernelCaches caches) {
-    this.fuse = fuse;
+  XattrOperations(RequestFrame frame, Vfs vfs, KernelCaches caches) {
     this.frame = frame;
     this.vfs = vfs;
     this.caches = caches;
     this.allowed = new AllowedChanges(vfs, caches);
   }
 
-  void setxattr(long request, long node, long name, long value, long size, int flags) {
-    frame.serve(
-        Kind.SETXATTR,
-        request,
-        node,
-        t -> {
-          FuseRequest in = t.memory();
-          // libfuse 2 knows only the short form. The value is at the end of both.
-          long valueAt = in.address() + in.length() - size;
-          boolean longForm = valueAt != value;
-          ByteString key = longForm ? in.name() : t.name(name);
-          ByteString bytes = in.bytes(valueAt, (int) size);
-          boolean create = (flags & LinuxFlags.XATTR_CREATE) != 0;
-          boolean replace = (flags & LinuxFlags.XATTR_REPLACE) != 0;
-          change(
-              in,
-              key,
-              owner ->
-                  InlineXattr.named(key) != InlineXattr.ACCESS_ACL
-                      || aclKeepsSetgid(in, longForm, owner),
-              caller -> vfs.setXattr(caller, frame.inode(node), key, bytes, create, replace));
-          caches.onXattrChanged(node, key);
-          t.replied(fuse.fuse_reply_err(request, 0));
-        });
+  void setxattr(FuseThread t, FuseRequest in) throws Outcome {
+    long node = in.node();
+    boolean longForm = in.isLongSetxattr();
+    ByteString key = in.name();
+    ByteString bytes = in.xattrValue();
+    boolean create = (in.xattrFlags() & LinuxFlags.XATTR_CREATE) != 0;
+    boolean replace = (in.xattrFlags() & LinuxFlags.XATTR_REPLACE) != 0;
+    change(
+        in,
+        key,
+        owner ->
+            InlineXattr.named(key) != InlineXattr.ACCESS_ACL || aclKeepsSetgid(in, longForm, owner),
+        caller -> vfs.setXattr(caller, frame.inode(node), key, bytes, create, replace));
+    caches.onXattrChanged(node, key);
+    t.reply().ok();
   }
 
   void getxattr(FuseThread t, FuseRequest in) throws Outcome {
@@ -99,7 +87,7 @@ final class XattrOperations {
       change(in, key, owner -> true, removal);
     }
     caches.onXattrChanged(in.node(), in.name());
-    t.replied(fuse.fuse_reply_err(t.request(), 0));
+    t.reply().ok();
   }
 
   /**
@@ -140,7 +128,7 @@ final class XattrOperations {
 
   private void acl(FuseThread t, ByteString acl, long room) {
     if (acl.isEmpty()) {
-      t.replied(fuse.fuse_reply_err(t.request(), ErrorCode.NO_ATTRIBUTE.errno()));
+      t.reply().errno(ErrorCode.NO_ATTRIBUTE.errno());
     } else {
       xattr(t, acl, room);
     }
@@ -149,12 +137,12 @@ final class XattrOperations {
   /** Replies with a value, or with its size if {@code room} is 0. */
   private void xattr(FuseThread t, ByteString value, long room) {
     if (room == 0) {
-      t.replied(fuse.fuse_reply_xattr(t.request(), value.size()));
+      t.reply().size(value.size());
     } else if (value.size() > room) {
-      t.replied(fuse.fuse_reply_err(t.request(), ERANGE));
+      t.reply().errno(ERANGE);
     } else {
       value.copyTo(t.memory().data(value.size()));
-      t.replied(fuse.fuse_reply_buf(t.request(), t.memory().dataAddress(), value.size()));
+      t.replyData(value.size());
     }
   }
 }

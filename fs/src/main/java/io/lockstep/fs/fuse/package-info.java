@@ -6,12 +6,14 @@
  * node of its own. A file that another mount replaces would share its kernel pages with its
  * successor, two hard links would have two sets of pages, and fstat or fchmod of an open file
  * without a name would fail. This package therefore binds the other one, with jnr-fuse's own {@link
- * ru.serce.jnrfuse.LibFuse} and structures. Its nodes are our inodes, its names are bytes in the
- * request, and the kernel can be told to drop what it keeps of an inode.
+ * ru.serce.jnrfuse.LibFuse}. Its nodes are our inodes, its names are bytes in the request, and the
+ * kernel can be told to drop what it keeps of an inode.
  *
  * <p>libfuse 2 knows the protocol only up to version 7.19. {@link io.lockstep.fs.fuse.InitReply}
- * completes its first answer, so that requests carry 1 MiB and a small write is one request. {@link
- * io.lockstep.fs.fuse.RawRequests} serves the requests that came later.
+ * completes its first answer, so that requests carry 1 MiB and a small write is one request. All
+ * other requests use only libfuse's channel: {@link io.lockstep.fs.fuse.KernelRequest} reads them,
+ * and {@link io.lockstep.fs.fuse.FuseReply} writes their answers. A call from libfuse back into
+ * Java would cost as much as an answer from the cache.
  *
  * <p>Threads: {@code fuse-N} take requests from the kernel and serve them to the end. Only requests
  * for locks are answered later, by the thread that receives lockd's answer ({@link

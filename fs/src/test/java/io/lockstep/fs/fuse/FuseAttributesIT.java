@@ -148,6 +148,7 @@ class FuseAttributesIT extends MountedCase {
     }
     check("chmod", C.chmod(path(in("f")), 02767));
     assertThat(runAs("1234", "echo setgid without execute stays >> f")).isZero();
+    assertThat(runAs("1234", "truncate -s 1 f")).isZero();
     assertThat(stat(in("f")).mode() & 07777).isEqualTo(02767);
     check("chmod", C.chmod(path(in("f")), 06777));
     assertThat(runAs("1234", "chown 1234:1234 f")).isZero();

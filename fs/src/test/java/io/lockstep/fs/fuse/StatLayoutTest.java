@@ -5,20 +5,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.Timestamp;
-import jnr.ffi.Pointer;
-import jnr.ffi.Runtime;
+import java.nio.ByteBuffer;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import ru.serce.jnrfuse.struct.FileStat;
 
 class StatLayoutTest {
-  private final Pointer memory =
-      Runtime.getSystemRuntime().getMemoryManager().allocateDirect(512, true);
+  private static ByteBuffer put(Attributes attributes) {
+    ByteBuffer attr = ByteBuffer.allocate(88);
+    StatLayout.putAttr(attr, attributes);
+    return attr.flip();
+  }
 
   @Test
-  void whatIsPutIsWhatJnrFuseReads() {
+  void attributesHaveTheOrderOfTheKernel() {
     Attributes attributes =
         Attributes.newBuilder()
             .setInode(0x1122334455667788L)
@@ -32,30 +35,19 @@ class StatLayoutTest {
             .setMtime(Timestamp.newBuilder().setSeconds(2).setNanos(999_999_999))
             .setCtime(Timestamp.newBuilder().setSeconds(1L << 33))
             .build();
-    StatLayout.putStat(memory.address(), attributes);
-    FileStat stat = FileStat.of(memory);
-    assertThat(stat.st_ino.longValue()).isEqualTo(0x1122334455667788L);
-    assertThat(stat.st_mode.intValue()).isEqualTo(0104755);
-    assertThat(stat.st_nlink.intValue()).isEqualTo(3);
-    assertThat(stat.st_uid.longValue()).isEqualTo(1000);
-    assertThat(stat.st_gid.intValue()).isEqualTo(0xFFFFFFFE);
-    assertThat(stat.st_size.longValue()).isEqualTo(5000);
-    assertThat(stat.st_blocks.longValue()).isEqualTo(16);
-    assertThat(stat.st_blksize.longValue()).isEqualTo(4096);
-    assertThat(stat.st_atim.tv_sec.get()).isEqualTo(-1);
-    assertThat(stat.st_mtim.tv_nsec.longValue()).isEqualTo(999_999_999);
-    assertThat(stat.st_ctim.tv_sec.get()).isEqualTo(1L << 33);
-    assertThat(StatLayout.mtime(memory.address())).isEqualTo(attributes.getMtime());
+    ByteBuffer attr = put(attributes);
+    assertThat(LongStream.generate(attr::getLong).limit(6).toArray())
+        .containsExactly(0x1122334455667788L, 5000, 16, -1, 2, 1L << 33);
+    assertThat(IntStream.generate(attr::getInt).limit(10).toArray())
+        .containsExactly(1, 999_999_999, 0, 0104755, 3, 1000, 0xFFFFFFFE, 0, 4096, 0);
   }
 
   @Test
   void blocksAreThoseOfTheDataIfTheyAreKnown() {
     Attributes.Builder file =
         Attributes.newBuilder().setType(FileType.REGULAR).setSize(1L << 40).setAllocated(0);
-    StatLayout.putStat(memory.address(), file.build());
-    assertThat(FileStat.of(memory).st_blocks.longValue()).isZero();
-    StatLayout.putStat(memory.address(), file.setAllocated(8192).build());
-    assertThat(FileStat.of(memory).st_blocks.longValue()).isEqualTo(16);
+    assertThat(put(file.build()).getLong(16)).isZero();
+    assertThat(put(file.setAllocated(8192).build()).getLong(16)).isEqualTo(16);
   }
 
   @ParameterizedTest
