@@ -272,7 +272,8 @@ public final class KernelCaches {
       return null;
     }
     // A directory may have moved, and a new size of an open file may have to wait for its pages.
-    boolean needsLookup = found.getType() == FileType.DIRECTORY || vfs.files().mayBeOpen(inode);
+    boolean needsLookup =
+        found.getType() == FileType.DIRECTORY || vfs.files().mayHaveDescriptor(inode);
     if (needsLookup && !vfs.options().isSnapshot()) {
       return null;
     }

@@ -59,6 +59,11 @@ public interface Contents {
       }
 
       @Override
+      public boolean isOpen(long inode) {
+        return client.isOpen(inode);
+      }
+
+      @Override
       public boolean isOpenToWrite(long inode) {
         return client.isOpenToWrite(inode);
       }
@@ -197,6 +202,11 @@ public interface Contents {
    */
   default boolean tryAnnounceChanges(LongConsumer listener) {
     return false;
+  }
+
+  /** False if the file has no descriptor. */
+  default boolean isOpen(long inode) {
+    return true;
   }
 
   /** Whether further writes to the file are likely. */

@@ -203,6 +203,11 @@ public final class Files {
     return openInodes.contains(inode);
   }
 
+  /** Internal. The same, but also false for a file that the mount only keeps (P20). */
+  public boolean mayHaveDescriptor(long inode) {
+    return contents.isOpen(inode) && mayBeOpen(inode);
+  }
+
   /** The inode of each open handle. */
   public Stream<Long> inodesInUse() {
     return handles.all().stream().map(OpenFile::inode);

@@ -316,7 +316,8 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return entry == null ? null : entry.content.file();
   }
 
-  private boolean isOpen(long inode) {
+  /** Internal. Whether the file has a descriptor. */
+  public boolean isOpen(long inode) {
     Entry entry = entries.get(inode);
     return entry != null && entry.users > 0;
   }

@@ -66,6 +66,20 @@ class ListedEntriesTest extends ReadersCase {
   }
 
   @Test
+  void listingSparesARequestForAFileThatIsOnlyKept() {
+    startWithFile();
+    on(
+        reader,
+        () -> {
+          reader.vfs().files().release(open(file, OpenMode.READ));
+          return true;
+        });
+    assertThat(reader.vfs().files().mayBeOpen(file)).isTrue();
+    on(reader, () -> kernel.list(root));
+    assertThat(requestsForStat()).isOne();
+  }
+
+  @Test
   void listingLendsNoName() throws Exception {
     holdsOnlyWithout(
         LISTING_LENDS, ListedEntriesTest::new, ListedEntriesTest::seesARenameAfterAListing);
