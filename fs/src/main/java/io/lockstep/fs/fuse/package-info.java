@@ -13,7 +13,7 @@
  * completes its first answer, so that requests carry 1 MiB and a small write is one request. All
  * other requests use only libfuse's channel: {@link io.lockstep.fs.fuse.KernelRequest} reads them,
  * and {@link io.lockstep.fs.fuse.FuseReply} writes their answers. A call from libfuse back into
- * Java would cost as much as an answer from the cache.
+ * Java for each request would cost more.
  *
  * <p>Threads: {@code fuse-N} take requests from the kernel and serve them to the end. Only requests
  * for locks are answered later, by the thread that receives lockd's answer ({@link

@@ -127,6 +127,31 @@ class FileLocksIT {
     one.close();
   }
 
+  /** The interrupt of a request may overtake it, and the kernel sends no second one. */
+  @Test
+  void signalAtAnyMomentEndsTheWaitForALock() throws Exception {
+    String script =
+        """
+        import ctypes, errno, fcntl, signal
+        c = ctypes.CDLL(None, use_errno=True)
+        holder, waiter = open("signalled", "w"), open("signalled", "w")
+        fcntl.flock(holder, fcntl.LOCK_EX)
+        signal.signal(signal.SIGALRM, lambda *_: None)
+        for micros in range(1, 300):
+            signal.setitimer(signal.ITIMER_REAL, micros / 1e6, 0.002)
+            assert c.flock(waiter.fileno(), fcntl.LOCK_EX) < 0 and ctypes.get_errno() == errno.EINTR
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        """;
+    Process program = new ProcessBuilder("python3", "-c", script).directory(here.toFile()).start();
+    try {
+      assertThat(program.waitFor(60, TimeUnit.SECONDS)).isTrue();
+      assertThat(program.getErrorStream()).isEmpty();
+      assertThat(program.exitValue()).isZero();
+    } finally {
+      program.destroyForcibly();
+    }
+  }
+
   @Test
   void circleIsADeadlock() throws Exception {
     try (FileChannel one = open(here, "circle");
