@@ -393,7 +393,7 @@ final class InodeContent implements FileContent {
             && pieces.flags().allowChange()
             && session.isLeaseValid()
             && file.buffer().trySetTimes(request, session.wallTimeNs());
-    if (set && !file.isUnleased()) {
+    if (set && !file.isUnleased() && !file.buffer().isEmpty()) {
       // Programs do this after their last write. The bytes can travel while chmod waits for the
       // log.
       session.run(file.writeBack()::flushAll);

@@ -237,6 +237,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    * @param grant the default instance if none came
    */
   public FileContent open(Attributes attributes, LeaseProposal proposal, LeaseGrant grant) {
+    rides.onCreated(proposal, attributes.getInode());
     FileContent content = open(attributes);
     Entry entry = entries.get(attributes.getInode());
     session.run(() -> onRidden(entry.content.file().lease(), proposal, grant));
@@ -246,6 +247,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   /** Lets a file be opened and written before the master knows of it. Ends its proposal. */
   public void onCreated(NewFile created) {
     long inode = created.attributes().getInode();
+    rides.onCreated(created.proposal(), inode);
     open(created.attributes());
     FileWrites file = entries.get(inode).content.file();
     file.onCreated(created);

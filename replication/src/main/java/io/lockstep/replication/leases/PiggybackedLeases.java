@@ -13,6 +13,7 @@ import java.util.concurrent.locks.ReentrantLock;
  */
 public final class PiggybackedLeases {
   private static final int RECALLED_MAX = 10_000;
+  private static final int SLOTS = 1024;
 
   private final ReentrantLock lock = new ReentrantLock();
 
@@ -25,6 +26,10 @@ public final class PiggybackedLeases {
   /** By inode: its open proposal, unless the file was used and forgotten since. */
   @GuardedBy("lock")
   private final Map<Long, Long> proposals = new HashMap<>();
+
+  /** The highest id that an inode was proposed or forgotten with. Inodes share slots. */
+  @GuardedBy("lock")
+  private final long[] used = new long[SLOTS];
 
   @GuardedBy("lock")
   private long era;
@@ -46,10 +51,31 @@ public final class PiggybackedLeases {
       base++;
       inodesByProposal.put(base, inode);
       proposals.put(inode, base);
+      used[slot(inode)] = base;
       return new LeaseProposal(base, mode, era);
     } finally {
       lock.unlock();
     }
+  }
+
+  /**
+   * The request of an open proposal has made this file. From now on the proposal counts as one for
+   * that file, unless another thread has found and used the file first.
+   */
+  public void onCreated(LeaseProposal proposal, long inode) {
+    lock.lock();
+    try {
+      if (used[slot(inode)] < proposal.lease()
+          && inodesByProposal.replace(proposal.lease(), 0L, inode)) {
+        proposals.put(inode, proposal.lease());
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private static int slot(long inode) {
+    return Math.floorMod(Long.hashCode(inode), SLOTS);
   }
 
   /** The lease ids of a file that is opened now are above this one. */
@@ -79,6 +105,7 @@ public final class PiggybackedLeases {
     lock.lock();
     try {
       proposals.remove(inode);
+      used[slot(inode)] = Math.max(used[slot(inode)], lastLease);
       raise(lastLease);
     } finally {
       lock.unlock();

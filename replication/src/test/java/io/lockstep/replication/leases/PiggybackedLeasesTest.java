@@ -17,4 +17,22 @@ class PiggybackedLeasesTest {
     assertThat(new EagerLock(leases.base(7)).mayRide(first)).isTrue();
     assertThat(new EagerLock(leases.base(8)).mayRide(second)).isFalse();
   }
+
+  @Test
+  void soIsThatOfACreation() {
+    PiggybackedLeases leases = new PiggybackedLeases();
+    LeaseProposal untouched = leases.propose(LeaseMode.EXCLUSIVE);
+    LeaseProposal used = leases.propose(LeaseMode.EXCLUSIVE);
+    LeaseProposal opened = leases.propose(LeaseMode.EXCLUSIVE);
+    leases.onForgotten(8, leases.base() + 1);
+    leases.take(leases.propose(9, LeaseMode.SHARED), 9);
+
+    leases.onCreated(untouched, 7);
+    leases.onCreated(used, 8);
+    leases.onCreated(opened, 9);
+
+    assertThat(new EagerLock(leases.base(7)).mayRide(untouched.lease())).isTrue();
+    assertThat(new EagerLock(leases.base(8)).mayRide(used.lease())).isFalse();
+    assertThat(new EagerLock(leases.base(9)).mayRide(opened.lease())).isFalse();
+  }
 }

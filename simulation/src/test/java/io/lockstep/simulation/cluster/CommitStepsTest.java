@@ -71,8 +71,7 @@ class CommitStepsTest extends BehindCase {
           Files.Created journal = create(OTHER);
           long inode = journal.attributes().getInode();
           first.vfs().setAttributes(ROOT, inode, new AttributeChange().uid(0).gid(0));
-          // A real program is slower than the agent, which sends what is buffered after a chown.
-          cluster.fibers().sleep(SECOND_NS / 1000);
+
           writeAndSync(journal.handle(), 0, 512 + 2 * (PAGE_BYTES + 8));
           first.vfs().fsyncDirectory(directory);
           writeAndSync(journal.handle(), 0, 12);
@@ -99,6 +98,28 @@ class CommitStepsTest extends BehindCase {
     assertEachCosts(
         "{WRITE_OBJECT=3}, 0 entries, 3 flushes",
         () -> writeAndSync(handle, Files.APPEND, PAGE_BYTES));
+  }
+
+  @Test
+  void savesSideBySideUseTheLeasesOfTheirCreation() {
+    sent.clear();
+    int before = applications.codes().size();
+    for (String program : List.of("a", "b", "c")) {
+      applications.on(
+          first,
+          () -> {
+            for (int i = 0; i < REPEATS; i++) {
+              long made = create(name(program + i)).handle();
+              writeAndSync(made, 0, PAGE_BYTES);
+              closeFile(made);
+            }
+          });
+    }
+    applications.await(before + 3);
+
+    assertThat(applications.codes()).containsOnly(ErrorCode.OK);
+    assertThat(sent.get(BodyCase.CREATE_INODE)).isGreaterThan(2 * REPEATS);
+    assertThat(sent).doesNotContainKeys(BodyCase.ACQUIRE_LEASE, BodyCase.RECALL_NOT_MINE);
   }
 
   /** The first operations do not count, because they take leases and fill caches. */
