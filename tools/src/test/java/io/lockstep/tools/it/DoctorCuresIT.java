@@ -225,7 +225,8 @@ class DoctorCuresIT extends ClusterCase {
 
   @Test
   void blockIsWrongOnAllDisks() throws Exception {
-    operator.types("yes precious | head -c 8192 | dd conv=fsync of=" + here.resolve("rotten"));
+    // Too large to begin as a row (P35).
+    operator.types("yes precious | head -c 32K | dd conv=fsync of=" + here.resolve("rotten"));
     provesEqual();
     operator.types(
         "for file in $(grep -rl precious "

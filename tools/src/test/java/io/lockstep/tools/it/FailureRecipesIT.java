@@ -181,7 +181,8 @@ class FailureRecipesIT {
         Map.of("LD_PRELOAD", disk.shim().toString(), "DISK_FAULTS", disk.control().toString()));
     operator.findsNothing();
     disk.begin(DiskFaults.Call.WRITE, Posix.EIO, directory.data(STORAGE), "objects");
-    operator.types(write());
+    // Too large to begin as a row (P35).
+    operator.types("seq 10000 | dd bs=1M iflag=fullblock conv=fsync of=" + demo.resolve("unlucky"));
     Operator.await(
         () ->
             assertThat(complaint("doctor"))
@@ -223,7 +224,8 @@ class FailureRecipesIT {
 
   @Row("A byte on a disk changes.")
   void byteChanges() throws Exception {
-    String bytes = "yes precious | head -c 8192";
+    // Too large to begin as a row (P35).
+    String bytes = "yes precious | head -c 32K";
     operator.types(bytes + " | dd conv=fsync of=" + demo.resolve("rotten"));
     Operator.await(
         () ->

@@ -89,7 +89,8 @@ class NoInodesIT extends ClusterCase {
     String groups = cluster.directory().data("storage-2") + "/replicas/*/objects/*";
     operator.types("chattr +i " + groups);
     try {
-      operator.types("echo bytes | dd conv=fsync of=" + mount + "/stuck");
+      // Too large to begin as a row (P35).
+      operator.types("seq 10000 | dd conv=fsync of=" + mount + "/stuck");
       operator.finds("storage-2 cannot heal /stuck", "not permitted", "mend that cause");
     } finally {
       operator.types("chattr -i " + groups);

@@ -77,15 +77,47 @@ class OldDiskIT {
       awaitEqual(cluster);
       assertThat(cluster.ask("events").out()).contains("has started from an old copy");
       assertThat(cluster.ask("storage", "quarantine").out()).contains("do not have this object");
-
       TestCluster.shell(
-          "for f in \"$1\"/replicas/*/objects/*/*.0; do printf XX 1<>\"$f\"; done",
-          cluster.directory().data(TestCluster.storage(1)));
+          "grep -rqx deleted \"$1\"/quarantine", cluster.directory().data(TestCluster.storage(3)));
+
+      Path first = cluster.directory().data(TestCluster.storage(1));
+      cluster.eventually(
+          "all rows are written out",
+          60,
+          () ->
+              TestCluster.shell("find \"$1\"/replicas -name '*.0'", first).lines().count()
+                  == 2 * FILES);
+      TestCluster.shell(
+          "for f in \"$1\"/replicas/*/objects/*/*.0; do printf XX 1<>\"$f\"; done", first);
       assertThat(cluster.ask("volume", "check", "v").err())
           .contains("lockstep volume rebuild v --on");
       assertThat(cluster.ask("volume", "rebuild", "v", "--on", TestCluster.storage(1)).exitCode())
           .isZero();
       awaitEqual(cluster);
+    }
+  }
+
+  @Test
+  void checkNamesTheFilesThatTheOnlyReplicaLostWithItsLog() throws Exception {
+    try (TestCluster cluster = TestCluster.start("cut-log", 1)) {
+      cluster.createVolume("v", 1);
+      Path mount = cluster.mount("writer", "v");
+      Path db = cluster.directory().data(TestCluster.storage(1)).resolve("db");
+      writeAll(mount, "kept", "kept");
+      String length = TestCluster.shell("stat -c %s \"$1\"/*.log", db).strip();
+      writeAll(mount, "lost", "lost");
+      cluster.stop("writer");
+      cluster.kill(TestCluster.storage(1));
+
+      TestCluster.shell("truncate -s $2 \"$1\"/*.log && rm \"$1\"/SYNCED", db, length);
+      cluster.startStorage(1);
+      cluster.ready(TestCluster.storage(1));
+
+      assertAll(cluster.mount("reader", "v"), "kept", "kept");
+      TestCluster.Said check = cluster.ask("volume", "check", "v");
+      assertThat(check.out() + check.err())
+          .contains("/lost0: the object is missing")
+          .doesNotContain("/kept");
     }
   }
 

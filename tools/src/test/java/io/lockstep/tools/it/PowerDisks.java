@@ -82,6 +82,18 @@ final class PowerDisks implements Closeable {
     TestCluster.shell("cp --reflink=always \"$1\" \"$1.cut\"", disks);
   }
 
+  /** The daemons stop first, so that they confirm nothing that the copy of their disks lacks. */
+  void cutPower(TestCluster cluster, String mount) throws Exception {
+    for (String role : roles) {
+      cluster.freeze(role);
+    }
+    cluster.kill(mount);
+    copy();
+    for (String role : roles) {
+      cluster.kill(role);
+    }
+  }
+
   /** Puts the copy in place of the disks. All daemons must have ended. */
   void restore() throws IOException {
     unmountParts();

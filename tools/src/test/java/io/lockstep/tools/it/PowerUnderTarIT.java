@@ -91,7 +91,7 @@ class PowerUnderTarIT extends ClusterCase {
         pipeline.get(0).outputWriter().append('\n').flush();
       }
       TarTree.skip(pipelines.get(0).get(1).inputReader(), names);
-      cutPower();
+      disks.cutPower(cluster, MOUNT);
     } finally {
       for (Process process : pipelines.stream().flatMap(List::stream).toList()) {
         process.descendants().forEach(ProcessHandle::destroyForcibly);
@@ -109,17 +109,5 @@ class PowerUnderTarIT extends ClusterCase {
 
   private static long changesBehind() throws IOException {
     return cluster.ask("lock", "dump", "--output=json").json().findValue("changes_behind").asLong();
-  }
-
-  /** The daemons stop first, so that they confirm nothing that the copy of their disks lacks. */
-  private void cutPower() throws Exception {
-    for (String role : DAEMONS) {
-      cluster.freeze(role);
-    }
-    cluster.kill(MOUNT);
-    disks.copy();
-    for (String role : DAEMONS) {
-      cluster.kill(role);
-    }
   }
 }

@@ -249,8 +249,14 @@ class QuickstartIT {
     Path backup = top.resolve("names.backup");
     Said saved = lockstep(List.of("metadata", "backup", backup.toString()));
     assertThat(saved.exitCode()).as(saved.err()).isZero();
+    // The steps below see only files, and some objects may still be rows (P35).
+    String written = "grep -rlsxF -e kept -e 'only in the backup' \"$1\"/*/replicas || true";
+    int copies = 2 * FILES_OF_A_KIND * ClusterDirectory.STORAGES.size();
+    await()
+        .atMost(60, TimeUnit.SECONDS)
+        .until(() -> TestCluster.shell(written, top).lines().count() == copies);
     TestCluster.shell("rm \"$1\"/deleted-*", mountPoint);
-    String search = "grep -rlsF 'only in the backup' \"$1\"/storage-*/ || true";
+    String search = "grep -rlsF --exclude-dir=db 'only in the backup' \"$1\"/storage-*/ || true";
     await().atMost(60, TimeUnit.SECONDS).until(() -> TestCluster.shell(search, top).isEmpty());
     Files.writeString(mountPoint.resolve("later"), "after the backup");
     List<Long> inodes = new ArrayList<>();
