@@ -252,6 +252,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private void serveInit(FuseRequest request) {
     writesBackBeforeBypass = InitReply.offersDirectMappings(request);
     InitReply.serve(fuse, session, channel, request, vfs);
+    // Only now, because the answer makes the kernel lower its read-ahead, which the mount raises.
     initialized.countDown();
   }
 

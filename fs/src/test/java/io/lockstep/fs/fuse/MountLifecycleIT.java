@@ -2,6 +2,7 @@ package io.lockstep.fs.fuse;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -83,6 +84,24 @@ class MountLifecycleIT {
   void fileIsRefusedAsMountPoint() throws Exception {
     Path file = Files.createFile(scratch.path().resolve("file"));
     refused("file is not a directory", file.toString());
+  }
+
+  /** The kernel lowers the setting when it gets the mount's first answer, which was a race. */
+  @Test
+  @Tag("long")
+  void everyMountReadsFarAhead() throws Exception {
+    String[] points = new String[8];
+    for (int i = 0; i < points.length; i++) {
+      points[i] = scratch.directory("mount-" + i).toString();
+    }
+    try (MountProcess process = MountProcess.start(points)) {
+      for (String point : points) {
+        long device = process.mounts().on(Path.of(point)).orElseThrow().device();
+        Path setting = Path.of("/sys/class/bdi/0:" + device + "/read_ahead_kb");
+        assumeTrue(Files.isWritable(setting));
+        assertThat(setting).hasContent("4096");
+      }
+    }
   }
 
   @Test
