@@ -386,6 +386,7 @@ public final class DiskAgent {
 
   private void runBatch(List<DiskOperation> operations) {
     batchSize = operations.size();
+    prefetcher.onBatch();
     List<DiskOperation> admitted = new ArrayList<>(batchSize);
     try (DbBatch batch = tools.db().batch()) {
       for (DiskOperation operation : operations) {

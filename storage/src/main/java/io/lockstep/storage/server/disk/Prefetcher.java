@@ -5,6 +5,7 @@ import io.lockstep.storage.store.Prefetch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -13,9 +14,10 @@ import org.jspecify.annotations.Nullable;
  * another thread runs a {@link Prefetch}, and the read then begins anew. So many reads wait for the
  * disk side by side, and yet each sees its object between two changes.
  *
- * <p>The detour costs two wake-ups. So the agent takes it only while reads keep other work waiting.
+ * <p>The detour costs two wake-ups. So the agent takes it only while reads keep other work waiting,
+ * or would without it.
  *
- * <p>Confined to its disk agent.
+ * <p>Confined to its disk agent, but for the volatile fields.
  */
 public final class Prefetcher {
   /** About the cost of the detour. */
@@ -25,9 +27,10 @@ public final class Prefetcher {
 
   private final Clock clock;
   private final BooleanSupplier othersWait;
+  private final AtomicLong batches = new AtomicLong();
   private volatile @Nullable Executor readers;
   private volatile boolean always;
-  private long neededUntilNs;
+  private volatile long neededUntilNs;
 
   Prefetcher(Clock clock, BooleanSupplier othersWait) {
     this.clock = clock;
@@ -47,8 +50,17 @@ public final class Prefetcher {
 
   /** The agent itself has read since this time. */
   public void onRead(long beginNs) {
+    maybeNeed(beginNs, othersWait);
+  }
+
+  /** The agent begins with further operations. */
+  void onBatch() {
+    batches.incrementAndGet();
+  }
+
+  private void maybeNeed(long beginNs, BooleanSupplier inTheWay) {
     long nowNs = clock.nowNs();
-    if (nowNs - beginNs > SLOW_NS && othersWait.getAsBoolean()) {
+    if (nowNs - beginNs > SLOW_NS && inTheWay.getAsBoolean()) {
       neededUntilNs = nowNs + NEEDED_NS;
     }
   }
@@ -57,16 +69,25 @@ public final class Prefetcher {
     return readers != null && (always || neededUntilNs - clock.nowNs() > 0);
   }
 
-  /** Runs both on another thread. False if there is nothing to fetch, or the daemon is closing. */
-  public boolean tryRun(@Nullable Prefetch prefetch, Runnable then) {
+  /**
+   * Runs both on another thread. False if there is nothing to fetch, or the daemon is closing.
+   *
+   * @param deadlineNs after this time, only {@code then} runs
+   */
+  public boolean tryRun(@Nullable Runnable prefetch, long deadlineNs, Runnable then) {
     if (prefetch == null) {
       return false;
     }
+    long batch = batches.get();
     try {
       readers.execute(
           () -> {
             try {
-              prefetch.run();
+              long beginNs = clock.nowNs();
+              if (beginNs - deadlineNs <= 0) {
+                prefetch.run();
+                maybeNeed(beginNs, () -> batches.get() != batch);
+              }
             } finally {
               then.run();
             }

@@ -91,7 +91,7 @@ public final class Reads {
         ObjectKey key = new ObjectKey(replica().set, request.getContext().getInode());
         Prefetch prefetch =
             Prefetch.of(agent.table(), key, request.getOffset(), request.getLength());
-        return agent.prefetcher().tryRun(prefetch, () -> agent.resume(this));
+        return agent.prefetcher().tryRun(prefetch, call.deadlineNs(), () -> agent.resume(this));
       }
 
       @Override
