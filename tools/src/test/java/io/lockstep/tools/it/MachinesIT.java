@@ -10,7 +10,9 @@ import io.lockstep.wire.HostPort;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
@@ -47,9 +49,18 @@ class MachinesIT {
     for (int machine = 2; machine <= 3; machine++) {
       machines.succeed(machine, joinWords());
     }
-    for (int machine : List.of(1, 3)) {
-      machines.succeed(machine, "mount", "demo", demo(machine).toString());
-    }
+    // With over two cores, a mount has several event loops.
+    mount(1, 4);
+    mount(3, 2);
+  }
+
+  private static void mount(int machine, int cores) throws Exception {
+    String options = "LOCKSTEP_JVM_OPTS=-XX:ActiveProcessorCount=" + cores;
+    String launcher = TestCluster.launcher().toString();
+    Said said =
+        machines.run(
+            machine, List.of("env", options, launcher, "mount", "demo", demo(machine).toString()));
+    assertThat(said.exitCode()).as(said.err()).isZero();
   }
 
   private static String[] joinWords() {
@@ -74,6 +85,14 @@ class MachinesIT {
   void everyMachineSeesWhatTheOthersWrite() throws Exception {
     Files.writeString(demo(1).resolve("greeting"), "hello");
     assertThat(demo(3).resolve("greeting")).hasContent("hello");
+    byte[] stream = new byte[20_000_000];
+    new Random(1).nextBytes(stream);
+    for (int writer : List.of(1, 3)) {
+      Files.write(demo(writer).resolve("stream"), stream);
+      assertThat(Arrays.mismatch(Files.readAllBytes(demo(4 - writer).resolve("stream")), stream))
+          .isEqualTo(-1);
+      Files.delete(demo(writer).resolve("stream"));
+    }
     JsonNode masters = machines.lockstep(2, "master", "list", "--output=json").json();
     assertThat(masters).hasSize(3).noneMatch(row -> row.path("role").asText().contains("no vote"));
   }
