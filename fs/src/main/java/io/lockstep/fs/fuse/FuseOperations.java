@@ -10,6 +10,7 @@ import io.lockstep.fs.kernel.KernelCaches.NewFile;
 import io.lockstep.fs.kernel.KernelWrites;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
@@ -172,9 +173,14 @@ final class FuseOperations {
     ByteBuffer target = in.data(in.askedBytes());
     long handle = in.handle();
     Runnable ended = caches.beforeRead(in.pid(), in.node(), handle, in.range(), !in.usesPages());
-    try {
-      int count = caches.read(in.node(), handle, in.offset(), target, in.readsAhead());
-      t.replyData(count);
+    try (ReceivedBytes received = new ReceivedBytes(target.remaining())) {
+      int count = caches.read(in.node(), handle, in.offset(), target, received, in.readsAhead());
+      ByteBuffer kept = received.bytes();
+      if (kept == null) {
+        t.replyData(count);
+      } else {
+        t.replyData(kept);
+      }
       vfs.operations().onRead(count);
     } finally {
       ended.run();

@@ -1,9 +1,11 @@
 package io.lockstep.fs.fuse;
 
+import com.kenai.jffi.MemoryIO;
 import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.wire.message.Caller;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import jnr.ffi.Pointer;
@@ -191,6 +193,12 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
   /** Answers with the first bytes of {@link FuseRequest#data}. */
   void replyData(int sizeBytes) {
     reply.data(memory.dataAddress(), sizeBytes);
+  }
+
+  /** Answers with the remaining bytes of a direct buffer. */
+  void replyData(ByteBuffer bytes) {
+    reply.data(
+        MemoryIO.getInstance().getDirectBufferAddress(bytes) + bytes.position(), bytes.remaining());
   }
 
   void begin(OperationLog.Kind kind, long inode, long nowNs) {

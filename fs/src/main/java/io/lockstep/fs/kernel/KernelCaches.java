@@ -16,6 +16,7 @@ import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.KernelCache.WriteBack;
+import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
@@ -419,10 +420,11 @@ public final class KernelCaches {
    *
    * @param ahead whether the kernel reads ahead, so that no program sees a failure
    */
-  public int read(long node, long handle, long offset, ByteBuffer target, boolean ahead)
+  public int read(
+      long node, long handle, long offset, ByteBuffer target, ReceivedBytes received, boolean ahead)
       throws Outcome {
     Range asked = new Range(offset, offset + target.remaining());
-    int count = vfs.files().read(handle, offset, target);
+    int count = vfs.files().read(handle, offset, target, received);
     boolean endOfFile = offset + count < asked.end();
     if (endOfFile && ahead) {
       sizes.checkShortReadAhead(node, asked, offset + count);

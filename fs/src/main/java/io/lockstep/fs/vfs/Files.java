@@ -11,6 +11,7 @@ import io.lockstep.fs.handles.HandleTable;
 import io.lockstep.fs.handles.OpenInodes;
 import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.replication.client.FileContent;
+import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -181,6 +182,12 @@ public final class Files {
    * @return bytes read; 0 at the end of the file. The rest of {@code target} may have changed, too
    */
   public int read(long handle, long offset, ByteBuffer target) throws Outcome {
+    return read(handle, offset, target, ReceivedBytes.UNWANTED);
+  }
+
+  /** Internal. The same, but the bytes may be in {@code received} instead. */
+  public int read(long handle, long offset, ByteBuffer target, ReceivedBytes received)
+      throws Outcome {
     OpenFile file = handles.get(handle);
     OperationLog.phase("content");
     file.content().beforeRead(file.descriptor());
@@ -190,7 +197,7 @@ public final class Files {
     // Asks once, even if the answer is short. A second question for the rest might wait for the
     // next lease. The kernel would keep the pages of the first answer locked until then, which
     // holds up other mounts, and would keep their old bytes afterwards.
-    return file.underLocks(() -> file.content().read(offset, target));
+    return file.underLocks(() -> file.content().read(offset, target, received));
   }
 
   /** Internal. Before a stat: waits until the count of blocks has all earlier writes. */

@@ -11,6 +11,7 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.KernelCache.WriteBack;
+import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -104,7 +105,7 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
   private byte[] ask(long handle, boolean direct) throws Outcome {
     ByteBuffer target = ByteBuffer.allocate(PAGE);
     Runnable ended = caches.beforeRead(READER, node, handle, new Range(0, PAGE), direct);
-    caches.read(node, handle, 0, target, false);
+    caches.read(node, handle, 0, target, ReceivedBytes.UNWANTED, false);
     ended.run();
     return target.array();
   }

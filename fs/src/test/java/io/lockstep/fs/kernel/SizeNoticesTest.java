@@ -10,6 +10,7 @@ import io.lockstep.fs.vfs.MemoryVfs;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
+import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
@@ -74,14 +75,15 @@ class SizeNoticesTest {
   void readerLearnsOfGrowth() throws Outcome {
     long handle = open(OpenMode.READ);
     walk();
-    caches.read(node, handle, 0, ByteBuffer.allocate(100), false);
+    caches.read(node, handle, 0, ByteBuffer.allocate(100), ReceivedBytes.UNWANTED, false);
     assertThat(raised).containsExactly(150L);
   }
 
   @Test
   void readerLearnsOfGrowthIfTheFileWasForgottenBeforeItsOpen() throws Outcome {
     walk();
-    caches.read(node, open(OpenMode.READ), 0, ByteBuffer.allocate(100), false);
+    caches.read(
+        node, open(OpenMode.READ), 0, ByteBuffer.allocate(100), ReceivedBytes.UNWANTED, false);
     assertThat(raised).containsExactly(150L);
   }
 

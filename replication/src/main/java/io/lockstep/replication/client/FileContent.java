@@ -2,6 +2,7 @@ package io.lockstep.replication.client;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -58,6 +59,11 @@ public interface FileContent {
    * 0 behind it.
    */
   int read(long offset, ByteBuffer target) throws Outcome;
+
+  /** Internal. The same, but the bytes may be in {@code received} instead. */
+  default int read(long offset, ByteBuffer target, ReceivedBytes received) throws Outcome {
+    return read(offset, target);
+  }
 
   /**
    * Returns the first offset, from {@code offset} on, at which there is data, or a hole. Sees

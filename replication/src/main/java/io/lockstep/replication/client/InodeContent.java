@@ -10,6 +10,7 @@ import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.LateStores;
 import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.reads.FileReads;
+import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.replication.segments.Piece;
 import io.lockstep.replication.segments.SegmentedFile;
 import io.lockstep.replication.session.Counters;
@@ -133,19 +134,27 @@ final class InodeContent implements FileContent {
 
   @Override
   public int read(long offset, ByteBuffer target) throws Outcome {
+    return read(offset, target, ReceivedBytes.UNWANTED);
+  }
+
+  @Override
+  public int read(long offset, ByteBuffer target, ReceivedBytes received) throws Outcome {
     file.awaitFirstLease();
     LateStores stores = file.pages().lateStores();
     int length = target.remaining();
     if (stores.areKept()) {
       awaitLateStores(offset, length);
     }
-    int count = reads.read(offset, target, pieces::read);
+    FileReads.Step step =
+        (at, into, wanted, deadlineNs) -> pieces.read(at, into, received, wanted, deadlineNs);
+    int count = reads.read(offset, target, received, step);
     if (!stores.areRefused()) {
       return count;
     }
     // A store into this fresh page would be refused with the old ones.
+    received.discard();
     awaitLateStores(offset, length);
-    return reads.read(offset, target.position(target.position() - count), pieces::read);
+    return reads.read(offset, target.position(target.position() - count), received, step);
   }
 
   private void awaitLateStores(long offset, int length) throws Outcome {

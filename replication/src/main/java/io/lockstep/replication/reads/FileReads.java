@@ -66,10 +66,16 @@ public final class FileReads {
 
   /** The same for a file whose bytes need not all be in its own object. */
   public int read(long offset, ByteBuffer target, Step step) throws Outcome {
+    return read(offset, target, ReceivedBytes.UNWANTED, step);
+  }
+
+  /** Internal. The same for a step that may leave its bytes in {@code received}. */
+  public int read(long offset, ByteBuffer target, ReceivedBytes received, Step step)
+      throws Outcome {
     int total = 0;
     while (target.hasRemaining()) {
       int wanted = Math.min(target.remaining(), Limits.PAYLOAD_BYTES_MAX);
-      int count = readOnce(offset + total, target, wanted, step);
+      int count = readOnce(offset + total, target, received, wanted, step);
       total += count;
       if (count < wanted) {
         break;
@@ -96,7 +102,9 @@ public final class FileReads {
    * Reads. If writes of the same pages were under way meanwhile, waits for them and reads again:
    * else the kernel would keep outdated pages.
    */
-  private int readOnce(long offset, ByteBuffer target, int length, Step step) throws Outcome {
+  private int readOnce(
+      long offset, ByteBuffer target, ReceivedBytes received, int length, Step step)
+      throws Outcome {
     long deadlineNs = session.operationDeadlineNs();
     WritesUnderWay.Watch watch = pages.writes().watch(offset, length);
     int count;
@@ -107,6 +115,7 @@ public final class FileReads {
       writes = pages.writes().unwatch(watch);
     }
     if (writes != null && rules.mustWaitForWrites()) {
+      received.discard();
       Object reader = new Object();
       pages.waiters().addRead(reader, new Range(offset, offset + length));
       try {
@@ -133,6 +142,13 @@ public final class FileReads {
 
   /** The {@link Step} that reads the object. */
   public int readNow(long offset, ByteBuffer target, int length, long deadlineNs) throws Outcome {
+    return readNow(offset, target, ReceivedBytes.UNWANTED, length, deadlineNs);
+  }
+
+  /** Internal. The same, but the bytes may be in {@code received} instead. */
+  public int readNow(
+      long offset, ByteBuffer target, ReceivedBytes received, int length, long deadlineNs)
+      throws Outcome {
     pages.countUse();
     if (session.isLeaseValid()) {
       ByteBuffer window = target.duplicate().limit(target.position() + length);
@@ -141,7 +157,7 @@ public final class FileReads {
         session.counters().add(Counters.Phase.READS_FROM_BUFFER);
         return count;
       }
-      count = quick.read(offset, target.duplicate().limit(target.position() + length));
+      count = quick.read(offset, target.duplicate().limit(target.position() + length), received);
       if (count != QuickRead.NOT_READ) {
         return count;
       }

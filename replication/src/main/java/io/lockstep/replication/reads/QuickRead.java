@@ -65,8 +65,8 @@ final class QuickRead {
   }
 
   /** Reads into the remaining bytes of {@code target}. Returns how many, or {@link #NOT_READ}. */
-  int read(long offset, ByteBuffer target) {
-    int count = read(offset, target, this::get);
+  int read(long offset, ByteBuffer target, ReceivedBytes received) {
+    int count = read(offset, target, received, this::get);
     if (count != NOT_READ) {
       session.counters().add(Counters.Phase.QUICK_READS);
     }
@@ -75,10 +75,10 @@ final class QuickRead {
 
   /** As {@link #read}, if that needs no message. Changes nothing. */
   int peek(long offset, ByteBuffer target) {
-    return read(offset, target, this::peekChunks);
+    return read(offset, target, ReceivedBytes.UNWANTED, this::peekChunks);
   }
 
-  private int read(long offset, ByteBuffer target, Finder finder) {
+  private int read(long offset, ByteBuffer target, ReceivedBytes received, Finder finder) {
     FileLease.ReadGrant begun = source.lease().readable();
     if (begun == null || !session.isLeaseValid()) {
       return NOT_READ;
@@ -102,7 +102,9 @@ final class QuickRead {
       if (!good || !session.isLeaseValid() || source.lease().isBroken(begun.epoch())) {
         return NOT_READ;
       }
-      copy(payload, target, count);
+      if (!received.tryKeep(payload, count)) {
+        copy(payload, target, count);
+      }
       return count;
     } finally {
       payload.release();

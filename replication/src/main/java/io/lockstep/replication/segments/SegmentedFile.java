@@ -6,6 +6,7 @@ import io.lockstep.core.Range;
 import io.lockstep.replication.leases.AwaitLease;
 import io.lockstep.replication.leases.FileLease;
 import io.lockstep.replication.reads.FileReads;
+import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Resize;
@@ -53,13 +54,18 @@ public final class SegmentedFile {
 
   // ---- reading
 
-  /** A {@link io.lockstep.replication.reads.FileReads.Step}. */
-  public int read(long offset, ByteBuffer target, int length, long deadlineNs) throws Outcome {
+  /** As {@link FileReads#readNow}. The bytes of a large file always go into the target. */
+  public int read(
+      long offset, ByteBuffer target, ReceivedBytes received, int length, long deadlineNs)
+      throws Outcome {
     int count =
-        isLarge() ? 0 : head.reads().readNow(offset, target.duplicate(), length, deadlineNs);
+        isLarge()
+            ? 0
+            : head.reads().readNow(offset, target.duplicate(), received, length, deadlineNs);
     if (!isLarge()) {
       return count;
     }
+    received.discard();
     head.file().pages().countUse();
     return HeldCall.run(
         parts,

@@ -34,6 +34,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 
 /** A storage daemon as plain as its protocol allows. Confined to virtual time. */
 final class FakeMember implements Peer {
@@ -122,6 +123,7 @@ final class FakeMember implements Peer {
 
   boolean knowsBundles = true;
   Health health = Health.UP;
+  Function<byte[], Payload> readPayload = Payload::of;
   long delayNs = DELAY_NS;
 
   /** From what it did to the arrival of its answer, without chaos. */
@@ -249,7 +251,7 @@ final class FakeMember implements Peer {
     byte[] all = object(request.getReadObject().getContext().getInode()).bytes;
     int from = (int) Math.min(all.length, request.getReadObject().getOffset());
     int to = Math.min(all.length, from + request.getReadObject().getLength());
-    onReply.onReply(Replies.OK, Payload.of(Arrays.copyOfRange(all, from, to)));
+    onReply.onReply(Replies.OK, readPayload.apply(Arrays.copyOfRange(all, from, to)));
   }
 
   /** Only what is not zero is data. */

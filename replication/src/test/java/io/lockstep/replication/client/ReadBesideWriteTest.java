@@ -101,7 +101,7 @@ class ReadBesideWriteTest {
     assertThat(read.get()).isEqualTo(2);
   }
 
-  private static EagerLockHooks hooks(CoherenceRules rules) {
+  static EagerLockHooks hooks(CoherenceRules rules) {
     return new EagerLockHooks() {
       @Override
       public CoherenceRules coherence() {
