@@ -182,6 +182,7 @@ public final class Members {
   /** As {@link #call}, for a read: it counts as outstanding until the reply. */
   public void read(SetView view, int member, Request request, BiConsumer<Reply, Payload> onReply) {
     ReadLoad load = readsAt(view, member);
+    boolean near = isNear(view, member);
     load.onSent(configs.nowNs());
     call(
         view,
@@ -189,7 +190,7 @@ public final class Members {
         request,
         Payload.EMPTY,
         (reply, payload) -> {
-          load.onEnded(configs.nowNs());
+          load.onEnded(configs.nowNs(), near);
           onReply.accept(reply, payload);
         });
   }

@@ -13,6 +13,9 @@ final class ReadLoad {
 
   private static final long AVOIDED_NS = TimeUnit.SECONDS.toNanos(10);
 
+  /** A short pause of a near daemon must not send a stream over the network for long. */
+  private static final int AVOIDED_SILENCES = 4;
+
   static final int IDLE_MAX = 1024;
 
   private int outstanding;
@@ -37,9 +40,13 @@ final class ReadLoad {
     }
   }
 
-  synchronized void onEnded(long nowNs) {
+  /**
+   * @param near whether the daemon runs on this machine
+   */
+  synchronized void onEnded(long nowNs, boolean near) {
     if (isSlow(nowNs)) {
-      avoidedUntilNs = nowNs + AVOIDED_NS;
+      long avoidedNs = near ? AVOIDED_SILENCES * (nowNs - silentSinceNs) : AVOIDED_NS;
+      avoidedUntilNs = nowNs + Math.min(AVOIDED_NS, avoidedNs);
     }
     outstanding--;
     silentSinceNs = nowNs;

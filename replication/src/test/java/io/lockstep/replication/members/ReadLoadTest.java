@@ -11,11 +11,19 @@ class ReadLoadTest {
   private final ReadLoad load = new ReadLoad(0);
 
   @Test
+  void shortPauseOfANearDaemonIsSoonForgotten() {
+    load.onSent(0);
+    load.onEnded(150 * MS, /* near= */ true);
+    assertThat(load.keepsUp(700 * MS)).isFalse();
+    assertThat(load.keepsUp(800 * MS)).isTrue();
+  }
+
+  @Test
   void silentDaemonLosesItsStreamsUntilWellAfterItsAnswer() {
     load.onSent(1_000 * MS);
     assertThat(load.keepsUp(1_050 * MS)).isTrue();
     assertThat(load.keepsUp(1_300 * MS)).isFalse();
-    load.onEnded(5_000 * MS);
+    load.onEnded(5_000 * MS, /* near= */ false);
     assertThat(load.keepsUp(6_000 * MS)).isFalse();
     assertThat(load.keepsUp(15_000 * MS)).isTrue();
   }
@@ -27,7 +35,7 @@ class ReadLoadTest {
     }
     assertThat(load.keepsUp(0)).isFalse();
     for (long i = 1; i <= 8; i++) {
-      load.onEnded(i * 50 * MS);
+      load.onEnded(i * 50 * MS, /* near= */ false);
       assertThat(load.keepsUp(i * 50 * MS)).isTrue();
     }
   }
@@ -37,7 +45,7 @@ class ReadLoadTest {
     Map<String, ReadLoad> table = new HashMap<>();
     ReadLoad.at(table, "reading", 0).onSent(0);
     ReadLoad.at(table, "slow", 0).onSent(0);
-    ReadLoad.at(table, "slow", 0).onEnded(500 * MS);
+    ReadLoad.at(table, "slow", 0).onEnded(500 * MS, /* near= */ false);
     for (int i = 0; i < 3 * ReadLoad.IDLE_MAX; i++) {
       ReadLoad.at(table, "gone-" + i, 600 * MS);
     }
