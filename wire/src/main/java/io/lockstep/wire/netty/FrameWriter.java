@@ -15,6 +15,9 @@ import java.util.zip.CRC32C;
  * channel. Immutable, but for the counters.
  */
 final class FrameWriter {
+  /** Copying so few bytes costs less than sending a frame in three parts. */
+  private static final int COPIED_BYTES_MAX = 16 << 10;
+
   private final TransportCounters counters;
 
   FrameWriter(TransportCounters counters) {
@@ -23,14 +26,14 @@ final class FrameWriter {
 
   /**
    * Writes one frame without flushing, and releases {@code payload} once it is sent or lost. The
-   * future completes when the whole frame is sent. A payload in direct memory goes to the socket as
-   * it is. A payload on the heap is copied into the frame, since the socket would have to copy it
-   * anyway.
+   * future completes when the whole frame is sent. A large payload in direct memory goes to the
+   * socket as it is. A payload on the heap is copied into the frame, since the socket would have to
+   * copy it anyway.
    */
   ChannelFuture write(ChannelOutboundInvoker out, FrameType type, byte[] header, Payload payload) {
     counters.onBytesOut(FrameFormat.OVERHEAD_BYTES + header.length + payload.sizeBytes());
     ByteBuffer[] bytes = payload.buffers();
-    return isDirect(bytes)
+    return payload.sizeBytes() > COPIED_BYTES_MAX && isDirect(bytes)
         ? writeAside(out, type, header, payload, bytes)
         : writeInOne(out, type, header, payload, bytes);
   }
