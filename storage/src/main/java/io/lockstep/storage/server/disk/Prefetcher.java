@@ -25,12 +25,21 @@ public final class Prefetcher {
 
   static final long NEEDED_NS = TimeUnit.SECONDS.toNanos(1);
 
+  /** After so many cached reads in a row, only a sample of the reads asks the kernel. */
+  static final int CACHED_MIN = 256;
+
+  static final int SAMPLE = 16;
+
+  /** A read this slow has hardly just waited for a core, so it ends the sampling. */
+  static final long VERY_SLOW_NS = TimeUnit.MILLISECONDS.toNanos(3);
+
   private final Clock clock;
   private final BooleanSupplier othersWait;
   private final AtomicLong batches = new AtomicLong();
   private volatile @Nullable Executor readers;
   private volatile boolean always;
   private volatile long neededUntilNs;
+  private long cachedInARow;
 
   Prefetcher(Clock clock, BooleanSupplier othersWait) {
     this.clock = clock;
@@ -51,6 +60,7 @@ public final class Prefetcher {
   /** The agent itself has read since this time. */
   public void onRead(long beginNs) {
     maybeNeed(beginNs, othersWait);
+    cachedInARow = clock.nowNs() - beginNs > VERY_SLOW_NS ? 0 : cachedInARow + 1;
   }
 
   /** The agent begins with further operations. */
@@ -66,7 +76,8 @@ public final class Prefetcher {
   }
 
   public boolean isNeeded() {
-    return readers != null && (always || neededUntilNs - clock.nowNs() > 0);
+    boolean mayMiss = cachedInARow < CACHED_MIN || cachedInARow % SAMPLE == 0;
+    return readers != null && (always || (mayMiss && neededUntilNs - clock.nowNs() > 0));
   }
 
   /**
@@ -78,6 +89,7 @@ public final class Prefetcher {
     if (prefetch == null) {
       return false;
     }
+    cachedInARow = 0;
     long batch = batches.get();
     try {
       readers.execute(

@@ -59,6 +59,30 @@ class PrefetcherTest implements Clock {
   }
 
   @Test
+  void cachedReadsAreSampledUntilOneMissesOrIsVerySlow() {
+    prefetcher.onRead(nowNs - Prefetcher.VERY_SLOW_NS - 1);
+    assertAllAskAndThenASample();
+    prefetcher.tryRun(() -> {}, nowNs, () -> {});
+    assertAllAskAndThenASample();
+    prefetcher.onRead(nowNs - Prefetcher.VERY_SLOW_NS - 1);
+    assertAllAskAndThenASample();
+  }
+
+  private void assertAllAskAndThenASample() {
+    assertThat(questionsOfCachedReads(Prefetcher.CACHED_MIN)).isEqualTo(Prefetcher.CACHED_MIN);
+    assertThat(questionsOfCachedReads(3 * Prefetcher.SAMPLE)).isEqualTo(3);
+  }
+
+  private int questionsOfCachedReads(int reads) {
+    int questions = 0;
+    for (int i = 0; i < reads; i++) {
+      questions += prefetcher.isNeeded() ? 1 : 0;
+      prefetcher.onRead(nowNs);
+    }
+    return questions;
+  }
+
+  @Test
   void readThatTimesOutInTheQueueSparesTheDisk() {
     List<String> steps = new ArrayList<>();
     prefetcher.tryRun(() -> steps.add("fetch"), nowNs, () -> steps.add("resume"));
