@@ -24,9 +24,6 @@ final class Balance {
 
   private static final double NEARLY_FULL_GAP = 0.03;
 
-  /** A replica that filled its class to the brim would drop out, and be rebuilt outside again. */
-  private static final double CLASS_FILL_MAX = 0.95;
-
   /** A move may reverse a gap, if at most half of it is left. */
   private static final double OVERSHOOT = 1.5;
 
@@ -91,8 +88,7 @@ final class Balance {
         Disk from = layout.disk(place.daemon());
         List<Place> others = others(set, from);
         targets.stream()
-            .filter(to -> layout.mayJoin(to, set, others))
-            .filter(to -> layout.fillWith(to, set) < CLASS_FILL_MAX)
+            .filter(to -> layout.mayEnterClass(to, set, others))
             .forEach(to -> possible.add(new Move(set, from, to)));
       }
     }

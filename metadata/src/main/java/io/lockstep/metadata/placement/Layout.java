@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * decisions, and confined to it.
  */
 public final class Layout {
+  /** A replica that filled its class to the brim would drop out at its next write. */
+  private static final double CLASS_FILL_MAX = 0.95;
+
   private final Map<UUID, Disk> disks = new LinkedHashMap<>();
   private final Map<UUID, Place> places = new HashMap<>();
   private final List<PlacedSet> sets;
@@ -129,6 +132,11 @@ public final class Layout {
     return set.belongsOn(disk.place()) && canHold(disk, set, taken);
   }
 
+  /** The same for a replica that moves into its class. */
+  boolean mayEnterClass(Disk disk, PlacedSet set, List<Place> taken) {
+    return mayJoin(disk, set, taken) && fillWith(disk, set) < CLASS_FILL_MAX;
+  }
+
   private boolean canHold(Disk disk, PlacedSet set, List<Place> taken) {
     return disk.place().takesReplicas()
         && roomBytes(disk) > bytes(set)
@@ -144,6 +152,15 @@ public final class Layout {
   /** The best disk for one more replica of the set, beside those on {@code taken}. */
   Optional<Disk> target(PlacedSet set, List<Place> taken, Predicate<UUID> idle) {
     return best(disks().stream().filter(disk -> mayJoin(disk, set, taken)), set, taken, idle);
+  }
+
+  /** The same for a replica that moves into its class. */
+  Optional<Disk> classTarget(PlacedSet set, List<Place> taken) {
+    return best(
+        disks().stream().filter(disk -> mayEnterClass(disk, set, taken)),
+        set,
+        taken,
+        daemon -> true);
   }
 
   /** The same for a repair, which borrows another class if its own has no sound disk (P23). */

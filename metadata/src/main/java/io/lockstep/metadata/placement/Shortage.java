@@ -40,9 +40,11 @@ public record Shortage(int replicas, long bytes, boolean needsMachine) {
 
   private static Shortage place(Layout layout, PlacedSet set, boolean intoClass) {
     List<Place> taken = new ArrayList<>(layout.places(set));
+    boolean entering = intoClass && !taken.stream().allMatch(set::belongsOn);
     taken.removeIf(place -> place.retirement() != null || (intoClass && !set.belongsOn(place)));
     while (taken.size() < set.replicas()) {
-      Optional<Disk> target = layout.target(set, taken, daemon -> true);
+      Optional<Disk> target =
+          entering ? layout.classTarget(set, taken) : layout.target(set, taken, daemon -> true);
       if (target.isEmpty()) {
         int missing = set.replicas() - taken.size();
         long machines =

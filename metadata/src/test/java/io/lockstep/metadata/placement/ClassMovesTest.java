@@ -150,6 +150,17 @@ class ClassMovesTest {
   }
 
   @Test
+  void forecastHasTheLimitOfThePlanner() {
+    long fitting = cluster.addSet(94, 3, 4, 5);
+    assertThat(Shortage.inClasses(cluster.layout(), set -> true)).isEqualTo(Shortage.NONE);
+    assertEndsOn(fitting, 0, 1, 2);
+    long beyond = cluster.addSet(2, 3, 4, 5);
+    assertThat(Shortage.inClasses(cluster.layout(), set -> true))
+        .isEqualTo(new Shortage(3, 6 * ModelCluster.GIB, false));
+    assertEndsOn(beyond, 3, 4, 5);
+  }
+
+  @Test
   void everyMutantIsKilled() {
     String lacksCopy = "return machines < set.replicas();";
     for (Patch patch :

@@ -62,10 +62,17 @@ record RoomForecast(List<Disk> disks, Collection<LoggedSet> sets) {
     Layout wanted =
         changed(own, set -> new PlacedSet(set.config(), set.replicas(), set.pinned(), diskClass));
     Shortage shortage = Shortage.inClasses(wanted, set -> own.contains(set.id()));
+    String why =
+        shortage.needsMachine()
+            ? describe(shortage)
+            : "room for "
+                + ByteCounts.text(shortage.bytes())
+                + " of replicas is missing, since moves keep disks under 95 % full;"
+                + " delete files, or add disks: lockstep storage add DIR:"
+                + diskClass;
     return shortage.replicas() == 0
         ? null
-        : "volume '%s' does not fit into class %s: %s"
-            .formatted(volume.getName(), diskClass, describe(shortage));
+        : "volume '%s' does not fit into class %s: %s".formatted(volume.getName(), diskClass, why);
   }
 
   private Layout changed(Set<Long> own, UnaryOperator<PlacedSet> change) {
