@@ -9,6 +9,7 @@ import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.MemberMessage;
+import io.lockstep.wire.message.SetConfigMessage;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -35,7 +36,7 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
           .filter(DaemonRow::getAlive)
           .filter(
               back ->
-                  follows(lost, back)
+                  follows(status, lost, back)
                       || (members.contains(lost.getDaemon())
                           && !members.contains(back.getDaemon())
                           && isSame(lost, back)))
@@ -53,11 +54,30 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
         .collect(Collectors.toSet());
   }
 
-  /** The repair of a failed disk begins at once, so its successor may have replicas already. */
-  private static boolean follows(DaemonRow lost, DaemonRow back) {
-    return lost.getDown().getKind() == DownReason.Kind.DISK_FAILED
-        && isSecond(back, lost.getName())
-        && host(back).equals(host(lost));
+  /**
+   * A successor may have replicas already: the repair of a failed disk begins at once, and a volume
+   * whose sets take no writes gets a new set.
+   */
+  private static boolean follows(ClusterStatusReply status, DaemonRow lost, DaemonRow back) {
+    return isSecond(back, lost.getName())
+        && host(back).equals(host(lost))
+        && (lost.getDown().getKind() == DownReason.Kind.DISK_FAILED
+            || awaitsRebuild(status, lost, back));
+  }
+
+  /** Whether the lost daemon is in some sets, and the new one has joined none of them. */
+  private static boolean awaitsRebuild(ClusterStatusReply status, DaemonRow lost, DaemonRow back) {
+    List<SetConfigMessage> sets =
+        status.getVolumesList().stream()
+            .flatMap(volume -> volume.getSetsList().stream())
+            .filter(set -> isIn(set, lost))
+            .toList();
+    return !sets.isEmpty() && sets.stream().noneMatch(set -> isIn(set, back));
+  }
+
+  private static boolean isIn(SetConfigMessage set, DaemonRow daemon) {
+    return set.getMembersList().stream()
+        .anyMatch(member -> member.getDaemon().equals(daemon.getDaemon()));
   }
 
   private static String host(DaemonRow daemon) {
@@ -83,7 +103,8 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
         .filter(
             daemon ->
                 !members.contains(daemon.getDaemon())
-                    || status.getDaemonsList().stream().anyMatch(lost -> follows(lost, daemon)))
+                    || status.getDaemonsList().stream()
+                        .anyMatch(lost -> follows(status, lost, daemon)))
         .anyMatch(daemon -> names.stream().anyMatch(name -> isSecond(daemon, name)));
   }
 

@@ -77,6 +77,19 @@ class LostStorageTest {
   }
 
   @Test
+  void successorIsKnownThoughANewSetWasPlacedOnIt() {
+    List<DaemonRow> daemons =
+        List.of(daemon(OLD, "disk", "a:1", false), daemon(NEW, SECOND, "a:2", true));
+    ClusterStatusReply rebuilt = status(daemons, NEW);
+    ClusterStatusReply.Builder grown = status(daemons, OLD).toBuilder();
+    grown.getVolumesBuilder(0).addSets(rebuilt.getVolumes(0).getSets(0));
+    assertThat(LostStorage.of(grown.build())).hasSize(1);
+    assertThat(LostStorage.hasSecond(grown.build(), List.of("disk"))).isTrue();
+    assertThat(LostStorage.of(rebuilt)).isEmpty();
+    assertThat(LostStorage.hasSecond(rebuilt, List.of("disk"))).isFalse();
+  }
+
+  @Test
   void successorOfAFailedDiskIsKnownAfterItsRepairHasBegun() {
     DaemonRow.Builder old = daemon(OLD, "disk", "a:1", false).toBuilder();
     old.getDownBuilder().setKind(DownReason.Kind.DISK_FAILED);
