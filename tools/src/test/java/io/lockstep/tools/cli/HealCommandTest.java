@@ -103,6 +103,14 @@ class HealCommandTest {
     assertThat(member.healLeftMs()).isEqualTo(18_000);
   }
 
+  @Test
+  void healOnAFullDiskPromisesNoTime() {
+    ReplicaRow.Builder healing =
+        ReplicaRow.newBuilder().setHealing(true).setHealDone(1).setHealTotal(9).setHealMs(2000);
+    DaemonRow.Builder full = daemon(DAEMON, healing).setCapacityBytes(1L << 30);
+    assertThat(view(2, MemberMode.WO, full).members().get(0).healLeftMs()).isZero();
+  }
+
   @ParameterizedTest
   @CsvSource({
     "RW, true, false, clean",

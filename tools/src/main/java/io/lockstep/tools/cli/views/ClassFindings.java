@@ -58,7 +58,7 @@ public final class ClassFindings {
       return new Finding(
           about,
           state,
-          cause + "they move by themselves while the class has room",
+          cause + "they move by themselves while the disks of the class stay under 95 % full",
           "wait, and see how far they are: lockstep heal status"
               + cluster
               + "; if the class lacks room: "

@@ -110,6 +110,7 @@ public final class HealViews {
     long done = replica.getHealDone();
     String stall = StallFindings.note(status, replica);
     String state = state(daemon, mode, set, replica);
+    boolean blocked = !daemon.getAlive() || state.equals(FULL) || !stall.isEmpty();
     boolean surplus =
         BEHIND.contains(state) && !mode.equals("RW") && isComplete(status, volume, set);
     return new MemberView(
@@ -125,7 +126,7 @@ public final class HealViews {
         done,
         done + left,
         replica.getHealBytes(),
-        done == 0 || !daemon.getAlive() ? 0 : replica.getHealMs() * left / done,
+        done == 0 || blocked ? 0 : replica.getHealMs() * left / done,
         replica.getSettleLeftBytes(),
         stall.isEmpty() ? note(replica) : stall,
         !stall.isEmpty());
