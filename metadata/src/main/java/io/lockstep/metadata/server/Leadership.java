@@ -147,11 +147,15 @@ final class Leadership {
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
     roomMaker = new RoomMaker(context, snapshots, sets, daemons);
-    estates =
-        new EstateExpiry(context, namespace, lasting.openTable(), roomMaker::isAnyDiskNearlyFull);
+    estates = new EstateExpiry(context, namespace, lasting.openTable(), this::lacksRoom);
     reverts = new Reverts(context, sets, settler);
     clones = new Clones(context, volumes, sets, settler, daemons);
     historian = new Historian(context, lasting, daemons);
+  }
+
+  /** A disk without free inodes counts as one without free bytes. */
+  private boolean lacksRoom() {
+    return roomMaker.isAnyDiskNearlyFull() || daemons.leastFreeBytes() == 0;
   }
 
   /** Loads the state that the log has built, and continues what a former leader left half done. */
