@@ -259,7 +259,8 @@ final class QuickRead {
       return null;
     }
     Answer answer = future.join();
-    if (!Replies.isOk(answer.reply)) {
+    boolean mayBeLost = answer.payload.sizeBytes() == 0 && offset < source.buffer().receivedSize();
+    if (!Replies.isOk(answer.reply) || mayBeLost) {
       answer.payload.release();
       return null;
     }

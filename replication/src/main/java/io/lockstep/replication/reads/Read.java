@@ -108,6 +108,7 @@ final class Read extends LockOp<Read.Bytes> {
     long to = missing.get(missing.size() - 1).end();
     byte[] overlay = buffered;
     long stamp = source.buffer().resizes().stamp();
+    boolean stored = from < source.buffer().receivedSize();
     source.ask(
         context ->
             Request.newBuilder()
@@ -124,6 +125,9 @@ final class Read extends LockOp<Read.Bytes> {
               && source.buffer().resizes().overlap(stamp)) {
             payload.release();
             source.session().schedule(AFTER_CUT_NS, () -> giveUp(ErrorCode.STALE_LEASE));
+          } else if (code.isOk() && stored && payload.sizeBytes() == 0) {
+            payload.release();
+            onLost();
           } else if (code.isOk()) {
             end(new Bytes(offset, count, overlay, missing, payload));
           } else {
@@ -138,18 +142,33 @@ final class Read extends LockOp<Read.Bytes> {
     source.lease().finish(this, Result.OK);
   }
 
-  /** Succeeds only if the lease is valid and unbroken: else the file may have changed meanwhile. */
+  /** The member has none of the bytes that it once received. That is no hole (I15). */
+  private void onLost() {
+    if (!endedByStaleLease()) {
+
+      giveUp(ErrorCode.CORRUPT);
+    }
+  }
+
   private void end(Bytes bytes) {
-    boolean valid = source.session().isLeaseValid();
-    if (!valid || source.lease().isBroken()) {
+    if (endedByStaleLease()) {
       bytes.release();
-      fail(ErrorCode.STALE_LEASE);
-      source.lease().finish(this, valid ? Result.OK : Result.LEASE_LOST);
       return;
     }
     if (!result.complete(bytes)) {
       bytes.release();
     }
     source.lease().finish(this, Result.OK);
+  }
+
+  /** Unless the lease is valid and unbroken, the file may have changed meanwhile. */
+  private boolean endedByStaleLease() {
+    boolean valid = source.session().isLeaseValid();
+    if (valid && !source.lease().isBroken()) {
+      return false;
+    }
+    fail(ErrorCode.STALE_LEASE);
+    source.lease().finish(this, valid ? Result.OK : Result.LEASE_LOST);
+    return true;
   }
 }

@@ -115,8 +115,8 @@ class OpenedAnewTest {
       assertThat(ClientCase.read(reader, 0, 4)).isEqualTo("lost");
     }
     assertThat(cluster.mounts.get(1).client.counters()).containsEntry("reads_from_chunks", 1L);
-    cluster.members.forEach(member -> member.object(INODE).bytes = new byte[10]);
     cluster.openAnew();
+    cluster.members.forEach(member -> member.object(INODE).bytes = new byte[10]);
     cluster.time.pass(2 * SECOND_NS);
     assertThat(ClientCase.read(reader, 0, 4)).isEqualTo("\0\0\0\0");
   }

@@ -3,12 +3,15 @@ package io.lockstep.simulation.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.Damage;
 import io.lockstep.simulation.disk.InlineRow;
 import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.wire.Payload;
+import io.lockstep.wire.Peer;
 import io.lockstep.wire.message.ListObjects;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
@@ -88,6 +91,58 @@ class InlineScenesTest {
     }
   }
 
+  /** With several members, the file waits: one that did not answer could have a good copy. */
+  @ParameterizedTest
+  @CsvSource({"1,CORRUPT", "3,TIMED_OUT"})
+  void rowThatIsDamagedEverywhereFailsOnlyItsFile(int replicas, ErrorCode expected) {
+    try (SizeCase it = saved(replicas)) {
+      it.first.mount.host().crash();
+      assertThat(it.cluster.storages())
+          .allMatch(node -> node.disk().damageRow(key(it), Damage.FLIPPED_BIT));
+      it.pass(5 * LIFE_SECONDS);
+
+      assertThat(it.cluster.masters().config().members())
+          .allMatch(member -> member.mode() == MemberMode.RW);
+      it.second.start(file -> file.read(0, 100));
+      assertThat(it.second.await()).isEqualTo(expected);
+    }
+  }
+
+  @Test
+  void blamingMembersForARowThatNoneHasIsCaught() {
+    Patch.of(
+            "io.lockstep.storage.server.objects.ObjectReset",
+            "ErrorCode.BUSY",
+            "ErrorCode.IO_ERROR")
+        .assertCaughtBy(
+            () ->
+                new InlineScenesTest()
+                    .rowThatIsDamagedEverywhereFailsOnlyItsFile(3, ErrorCode.TIMED_OUT));
+  }
+
+  /** So answers a member whose log was cut before the row's birth. */
+  @Test
+  void forgottenRowIsNoHole() {
+    Variants forgetful =
+        variants().withPeers((role, peers) -> address -> withoutBytes(peers.peer(address)));
+    try (SizeCase it = new SizeCase(1, 1, forgetful)) {
+      it.first.run(file -> file.append(TEXT).fsync());
+
+      // The second read finds the lease, and takes another path.
+      for (int i = 0; i < 2; i++) {
+        it.second.start(file -> file.read(0, 100));
+        assertThat(it.second.await()).isEqualTo(ErrorCode.CORRUPT);
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"Read,&& stored,&& false", "QuickRead,|| mayBeLost,|| false"})
+  void readingZerosForAForgottenRowIsCaught(String reader, String check, String none) {
+    Patch.of("io.lockstep.replication.reads." + reader, check, none)
+        .assertCaughtBy(() -> new InlineScenesTest().forgottenRowIsNoHole());
+  }
+
   @Test
   void sealingADamagedRowIsCaught() {
     Patch.of(
@@ -165,6 +220,18 @@ class InlineScenesTest {
             "Durability.RECEIVED && view.mode() == MemberMode.RW",
             "Durability.RECEIVED")
         .assertCaughtBy(() -> new InlineScenesTest().healingMemberBeginsNoRow());
+  }
+
+  private static Peer withoutBytes(Peer member) {
+    return (request, payload, timeoutNs, onReply) ->
+        member.call(
+            request,
+            payload,
+            timeoutNs,
+            (reply, bytes) -> {
+              bytes.release();
+              onReply.onReply(reply, Payload.EMPTY);
+            });
   }
 
   private static Variants variants() {

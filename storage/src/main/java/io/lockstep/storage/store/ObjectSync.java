@@ -62,7 +62,7 @@ public final class ObjectSync {
 
   /** Whether a sync of the whole disk does all that this one would. */
   public boolean isOnlyOfFiles() {
-    return map == null && db == null;
+    return !hasMap() && db == null;
   }
 
   /** Releases the file. A sync that never ran needs no other end. */

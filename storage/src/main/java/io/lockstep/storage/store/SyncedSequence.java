@@ -48,8 +48,9 @@ final class SyncedSequence implements Closeable {
               "%s is damaged: it has %d changes, but %d were durable. Move all of %s aside, start"
                   + " the daemon, and rebuild it as lockstep heal status says. If it has the only"
                   + " replica of a volume, delete %s to go on without the lost changes."
-                  + " The newest files may then be outdated, empty or all zeros, and small ones"
-                  + " are not in quarantine. Check the volume, and restore them from a backup",
+                  + " The newest files may then be outdated, empty or unreadable, or end in zeros."
+                  + " Small ones are not in quarantine. Check the volume, move the files that it"
+                  + " names aside, and restore them from a backup",
               directory, recovered, synced, directory.getParent(), path));
     }
     return new SyncedSequence(

@@ -1,6 +1,7 @@
 package io.lockstep.tools.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -113,11 +114,19 @@ class OldDiskIT {
       cluster.startStorage(1);
       cluster.ready(TestCluster.storage(1));
 
-      assertAll(cluster.mount("reader", "v"), "kept", "kept");
+      Path reader = cluster.mount("reader", "v");
+      assertAll(reader, "kept", "kept");
+      assertThatIOException()
+          .isThrownBy(() -> Files.readString(reader.resolve("lost0")))
+          .withMessageContaining("Input/output error");
       TestCluster.Said check = cluster.ask("volume", "check", "v");
       assertThat(check.out() + check.err())
           .contains("/lost0: the object is missing")
           .doesNotContain("/kept");
+
+      Files.delete(reader.resolve("lost1"));
+      Files.writeString(reader.resolve("lost1"), "restored");
+      assertThat(reader.resolve("lost1")).hasContent("restored");
     }
   }
 

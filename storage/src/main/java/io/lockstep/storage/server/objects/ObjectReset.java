@@ -76,6 +76,8 @@ public final class ObjectReset extends DiskOperation {
     Verdict verdict = agent.repair().onStopped(cause, !object.isUnusable());
     ObjectReset reset = new ObjectReset(replica, object, next, verdict != Verdict.RESET);
     if (verdict == Verdict.REPLACE_IF_HELD) {
+      // Failed seals would put each member out of step in turn, for the sake of one file.
+      ErrorCode refusal = replica.view().isReader() ? ErrorCode.BUSY : ErrorCode.IO_ERROR;
       agent
           .otherCopies()
           .find(
@@ -85,8 +87,9 @@ public final class ObjectReset extends DiskOperation {
                 if (found) {
                   agent.resume(reset);
                 } else {
+
                   next.onFailed(
-                      ErrorCode.IO_ERROR,
+                      refusal,
                       "object " + object.key() + " has failed here, and no other copy was found");
                 }
               });
