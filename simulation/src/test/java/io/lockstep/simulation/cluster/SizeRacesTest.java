@@ -80,7 +80,7 @@ class SizeRacesTest {
     check(
         "",
         SizeVariant.SKIPS_SAME_SIZE,
-        "...",
+        "CORRUPT",
         3,
         it -> {
           // So no newer time gives settling a reason to log.
@@ -100,7 +100,7 @@ class SizeRacesTest {
     check(
         "confirmed",
         SizeVariant.NO_FENCE,
-        ".........",
+        "CORRUPT",
         3,
         it -> {
           it.first.run(file -> file.append("confirmed").fsync());
@@ -117,7 +117,7 @@ class SizeRacesTest {
     check(
         "",
         SizeVariant.REPORTS_BUFFERED,
-        "....",
+        "CORRUPT",
         3,
         it -> {
           it.hold(Request::hasWriteObject);
@@ -127,7 +127,7 @@ class SizeRacesTest {
           it.first.mount.host().crash();
           it.loseMaster(1);
           it.pass(15);
-          return it.second.content();
+          return contentOrError(it.second);
         });
   }
 
@@ -317,7 +317,13 @@ class SizeRacesTest {
     it.pass(5);
     it.deliver();
     it.pass(1);
-    return it.second.content();
+    return contentOrError(it.second);
+  }
+
+  private static String contentOrError(SizeCase.Program reader) {
+    reader.start(file -> file.read(0, 100));
+    ErrorCode code = reader.await();
+    return code.isOk() ? reader.content() : code.name();
   }
 
   private static void truncateWithoutSync(SizeCase it) {
