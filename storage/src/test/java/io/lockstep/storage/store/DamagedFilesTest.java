@@ -120,7 +120,7 @@ class DamagedFilesTest {
             "20 changes, but 40 were durable",
             "delete " + file(db, "SYNCED"),
             "newest files",
-            "small ones");
+            "Small ones");
     Files.delete(file(db, "SYNCED"));
     write(db, ROWS / 2, ROWS);
     readAll(db);
