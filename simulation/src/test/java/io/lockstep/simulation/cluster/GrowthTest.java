@@ -96,7 +96,7 @@ class GrowthTest {
           }
         };
     assertThatThrownBy(this::mountThatWritesNamesBehindChangesItsSet)
-        .hasMessageContaining("bytes of f");
+        .hasMessageContaining("CORRUPT");
   }
 
   @Test
