@@ -156,7 +156,9 @@ final class HeldTimes {
       return isCtimeReplaced.test(knownNs) && !isCtimeReplaced.test(changedAtNs);
     }
     // If the leader's clock was set back, an earlier ctime may be that of a later change.
-    return knownNs == masterCtimeNs || !isCtimeReplaced.test(changedAtNs);
+    return knownNs == masterCtimeNs
+        || !isCtimeReplaced.test(changedAtNs)
+        || isCtimeReplaced.test(knownNs);
   }
 
   void tell(RefreshInodes.Update.Builder update) {
