@@ -69,6 +69,11 @@ public interface Contents {
       }
 
       @Override
+      public boolean isWriter(long inode) {
+        return client.isWriter(inode);
+      }
+
+      @Override
       public boolean mayHaveSetuid(long inode) {
         return client.mayHaveSetuid(inode);
       }
@@ -211,6 +216,11 @@ public interface Contents {
 
   /** Whether further writes to the file are likely. */
   default boolean isOpenToWrite(long inode) {
+    return true;
+  }
+
+  /** Whether this mount has the exclusive lease of the file, or needs none. */
+  default boolean isWriter(long inode) {
     return true;
   }
 

@@ -251,7 +251,7 @@ final class Opener {
     Opening opening = null;
     boolean unanswered = false;
     try {
-      opening = first ? openFirst(inode, mode) : Opening.of(lookups.attributes(inode));
+      opening = first ? openFirst(inode, mode) : openAgain(inode, mode);
       return opening;
     } catch (Outcome e) {
       unanswered = e.code() == ErrorCode.TIMED_OUT || e.code() == ErrorCode.DISCONNECTED;
@@ -273,7 +273,8 @@ final class Opener {
     boolean opened = false;
     try {
       OpenInode open = OpenInode.newBuilder().setInode(inode).build();
-      Reply reply = master.ask(proposing(proposal).setOpenInode(open).build());
+      Reply reply =
+          master.ask(proposing(proposal).setFileLeaseMode(wanted).setOpenInode(open).build());
       opened = true;
       return new Opening(reply.getAttributes().getAttributes(), proposal, reply.getFileLease());
     } finally {
@@ -281,6 +282,17 @@ final class Opener {
         withdraw(proposal);
       }
     }
+  }
+
+  /** The master must hear of a new writer, or a late unlink could take its file (P32). */
+  private Opening openAgain(long inode, OpenMode mode) throws Outcome {
+    if (!mode.write() || contents.isWriter(inode)) {
+      return Opening.of(lookups.attributes(inode));
+    }
+    OpenInode open = OpenInode.newBuilder().setInode(inode).build();
+    Request.Builder request = Request.newBuilder().setFileLeaseMode(LeaseMode.EXCLUSIVE);
+    return Opening.of(
+        master.ask(request.setOpenInode(open).build()).getAttributes().getAttributes());
   }
 
   private OpenFile openContent(Opening opening, OpenMode mode) throws Outcome {

@@ -9,11 +9,13 @@ import io.lockstep.wire.message.NoteWriter;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SessionRecord;
 import java.nio.ByteBuffer;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Notes the files that other mounts may have written in a delegated directory, so that no late
- * {@code unlink} removes their bytes (P32). The inode numbers follow session and id in the row of
- * the delegation, and so end with it. A full row stands for all files. Immutable.
+ * Notes the files that other mounts may write in a delegated directory, so that no late {@code
+ * unlink} removes their bytes (P32). The inode numbers follow session and id in the row of the
+ * delegation, and so end with it. A full row stands for all files. Immutable.
  */
 public final class ForeignWriters {
   private static final int FIRST = 2 * Long.BYTES;
@@ -21,8 +23,18 @@ public final class ForeignWriters {
 
   private ForeignWriters() {}
 
-  /** Whether the log needs a note before this session gets the exclusive lease of the file. */
-  public static boolean needsNote(KvReader state, long session, long directory, long inode) {
+  /** The next note that the log needs before this session may write the file, or null. */
+  public static @Nullable NoteWriter missingNote(
+      KvReader state, long session, Set<Long> directories, long inode) {
+    for (long directory : directories) {
+      if (needsNote(state, session, directory, inode)) {
+        return NoteWriter.newBuilder().setDirectory(directory).setInode(inode).build();
+      }
+    }
+    return null;
+  }
+
+  private static boolean needsNote(KvReader state, long session, long directory, long inode) {
     Delegation held = Delegations.of(state, directory);
     if (held == null || held.getSession() == session) {
       return false;

@@ -466,6 +466,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return entry == null ? null : entry.content.reads();
   }
 
+  /** Internal. As {@link FileWrites#isWriter}, for a file that need not be open. */
+  public boolean isWriter(long inode) {
+    Entry entry = entries.get(inode);
+    return entry != null && entry.content.file().isWriter();
+  }
+
   /** As {@link FileContent#mayHaveSetuid}, for a file that need not be open. */
   public boolean mayHaveSetuid(long inode) {
     Entry entry = entries.get(inode);

@@ -315,6 +315,11 @@ public final class FileWrites implements LeaseUser {
     return capability;
   }
 
+  /** By any thread. Whether this mount has the exclusive lease, or is still creating the file. */
+  public boolean isWriter() {
+    return unleased != null || (buffer().isOwned() && lease.readable() != null);
+  }
+
   /** By any thread. False if a valid lease says that a write has no privileges to remove. */
   public boolean mayHaveSetuid() {
     boolean leased = unleased != null || lease.readable() != null;

@@ -6,6 +6,7 @@ import static io.lockstep.wire.message.LockAction.UNLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.message.ClearLeases;
@@ -342,6 +343,21 @@ final class ReturnScenes extends ReturnStage {
     queueRemoval();
     long theirs = open(other, "a");
     run(other, () -> Applications.write(other, theirs, "newer"));
+    mend();
+    assertThat(exists(other, "a")).isTrue();
+  }
+
+  /** A second open brings no lease, and nothing is written before the return. */
+  void removedFileWasOpenedToWrite() {
+    queueRemoval();
+    run(
+        other,
+        () ->
+            other
+                .vfs()
+                .files()
+                .open(ROOT, other.vfs().lookup(root, name("a")).getInode(), OpenMode.READ));
+    open(other, "a");
     mend();
     assertThat(exists(other, "a")).isTrue();
   }

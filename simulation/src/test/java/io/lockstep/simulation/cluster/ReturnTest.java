@@ -31,6 +31,8 @@ class ReturnTest {
     LOST_ANSWERS(ReturnScenes::answersWereLost),
     REPLACED(ReturnScenes::removedNameWasReplaced),
     WRITTEN(ReturnScenes::removedFileWasWritten),
+    OPENED(ReturnScenes::removedFileWasOpenedToWrite),
+
     NEIGHBOUR(ReturnScenes::neighbourOfARemovedFileWasWritten),
     SNAPSHOT(ReturnScenes::snapshotCameBetween);
 
@@ -106,6 +108,9 @@ class ReturnTest {
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "&& !found", "&& false"),
     DELEGATES_TO_THE_LATE(
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "if (late ||", "if ("),
+    OVERLOOKS_AN_OPEN(
+        Scene.OPENED, "metadata.server.names.Queries", "-> noteAndOpen(work)", "-> open(work)"),
+    HIDES_AN_OPEN(Scene.OPENED, "fs.vfs.Opener", "contents.isWriter(inode)", "true"),
     REMOVES_NEWER_BYTES(
         Scene.WRITTEN,
         "metadata.catalogue.ForeignWriters",

@@ -56,11 +56,10 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads, DelegationRecalls
       }
       covering =
           asked.exclusive && !file.getSegment() ? namespace.covering(state, asked.inode) : Set.of();
-      for (long directory : covering) {
-        if (ForeignWriters.needsNote(state, asked.session, directory, asked.inode)) {
-          noteWriter(asked, directory);
-          return;
-        }
+      NoteWriter note = ForeignWriters.missingNote(state, asked.session, covering, asked.inode);
+      if (note != null) {
+        noteWriter(asked, note);
+        return;
       }
     }
     if (file.hasLayout() && !tailKnown) {
@@ -78,10 +77,9 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads, DelegationRecalls
     }
   }
 
-  private void noteWriter(Asked asked, long directory) {
-    NoteWriter.Builder note = NoteWriter.newBuilder().setDirectory(directory).setInode(asked.inode);
+  private void noteWriter(Asked asked, NoteWriter note) {
     delegations.noteWriter(
-        note.build(),
+        note,
         reply -> {
           if (Replies.isOk(reply)) {
             read(asked);

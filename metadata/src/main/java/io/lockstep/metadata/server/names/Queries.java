@@ -7,6 +7,7 @@ import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Delegations;
+import io.lockstep.metadata.catalogue.ForeignWriters;
 import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
@@ -26,6 +27,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetAttributes;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.NamesGrant;
+import io.lockstep.wire.message.NoteWriter;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
@@ -41,6 +43,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Answers queries, each from one pinned state of the store.
@@ -150,7 +153,7 @@ public final class Queries {
       return;
     }
     switch (request.getBodyCase()) {
-      case OPEN_INODE -> open(work);
+      case OPEN_INODE -> noteAndOpen(work);
       case OPEN_AHEAD -> opensAhead.open(request, work.then);
       case READ_DIRECTORIES -> listings.readAhead(request, work.then);
       default -> query(work);
@@ -349,6 +352,35 @@ public final class Queries {
       work.then.accept(reply);
     } else {
       answer(again);
+    }
+  }
+
+  /** An open for writing may get no lease, but no late unlink may take its file (P32). */
+  private void noteAndOpen(Work work) {
+    NoteWriter note =
+        work.request.getFileLeaseMode() == LeaseMode.EXCLUSIVE ? missingNote(work.request) : null;
+    if (note == null) {
+      open(work);
+      return;
+    }
+    delegations.noteWriter(
+        note,
+        reply -> {
+          if (Replies.isOk(reply)) {
+            execute(work);
+          } else {
+            work.fail(ErrorCode.BUSY, "the master cannot answer this now");
+          }
+        });
+  }
+
+  private @Nullable NoteWriter missingNote(Request open) {
+    long inode = open.getOpenInode().getInode();
+    try (KvStore.Snapshot state = log.snapshot()) {
+      return state == null
+          ? null
+          : ForeignWriters.missingNote(
+              state, open.getSession(), namespace.covering(state, inode), inode);
     }
   }
 
