@@ -145,7 +145,6 @@ final class Read extends LockOp<Read.Bytes> {
   /** The member has none of the bytes that it once received. That is no hole (I15). */
   private void onLost() {
     if (!endedByStaleLease()) {
-
       giveUp(ErrorCode.CORRUPT);
     }
   }
