@@ -152,7 +152,18 @@ class LoadTest {
 
   @Test
   void whenTheServerDiesEachCallEndsOnceAndLaterOnesFindTheNewOne() throws Exception {
-    NettyServer first = net.server(CHECKING);
+    AtomicInteger arrived = new AtomicInteger();
+    // One call gets no answer, so the work cannot be over before the server dies.
+    NettyServer first =
+        net.server(
+            (request, payload, responder) -> {
+              if (arrived.incrementAndGet() == 1) {
+                payload.release();
+              } else {
+                responder.reply(checksum(payload), payload);
+              }
+            });
+
     int port = first.port();
     NettyPeers peers = net.client();
     Peer peer = peers.peer(Loopback.address(first));
@@ -164,7 +175,10 @@ class LoadTest {
     Thread killer =
         new Thread(
             () -> {
-              await().atMost(Duration.ofMinutes(2)).until(() -> ended.get() > CALLS / 4);
+              await()
+                  .pollInterval(Duration.ofMillis(1))
+                  .atMost(Duration.ofMinutes(2))
+                  .until(() -> ended.get() > CALLS / 4);
               first.close();
             });
     killer.start();
