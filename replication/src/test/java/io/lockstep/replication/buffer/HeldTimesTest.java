@@ -2,8 +2,10 @@ package io.lockstep.replication.buffer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -20,6 +22,13 @@ class HeldTimesTest {
     times.overlay(shown.build(), shown);
 
     assertThat(Convert.nanos(shown.getCtime())).isEqualTo(shownNs);
+  }
+
+  @Test
+  void goingBackToTheChmodIsCaught() {
+    Patch.of(HeldTimes.class, "|| isCtimeReplaced.test(knownNs);", ";")
+        .assertCaughtBy(
+            () -> new HeldTimesTest().onlyAChangeOnTheNewClockReplacesTheHeldCtime(20, 30));
   }
 
   private static Attributes.Builder changedAt(long ctimeNs) {
