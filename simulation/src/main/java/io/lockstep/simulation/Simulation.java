@@ -11,6 +11,7 @@ import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.outage.OutageRound;
 import io.lockstep.simulation.watched.WatchedFiles;
+import io.lockstep.storage.marks.Copy;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashSet;
@@ -19,6 +20,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -168,9 +170,8 @@ public final class Simulation {
       mount
           .lapses()
           .listen(
-              files ->
-                  history.lapsed(
-                      mount.host().name() + "#" + mount.run(), files, cluster.time().nowNs()));
+              (files, sinceNs) ->
+                  history.lapsed(mount.host().name() + "#" + mount.run(), files, sinceNs));
     }
   }
 
@@ -580,18 +581,23 @@ public final class Simulation {
         && isReplicated();
   }
 
-  /** Whether a member in step misses an object that another one has (I14). */
+  /**
+   * Whether a member in step misses an object that another one has, or all wait for settling (I14).
+   */
   private boolean fetchesCopies(SetConfig set) {
     List<StorageNode> members = cluster.inStep(set);
     return MarkRows.objects(members.get(0))
         .filter(key -> key.set() == set.set())
-        .anyMatch(
+        .map(
             key ->
                 members.stream()
-                        .map(node -> MarkRows.current(node, key.set(), key.inode()).isMissing())
-                        .distinct()
-                        .count()
-                    > 1);
+                    .map(node -> MarkRows.current(node, key.set(), key.inode()).copy())
+                    .collect(Collectors.toSet()))
+        .anyMatch(
+            copies ->
+                copies.contains(Copy.MISSING)
+                    ? copies.size() > 1
+                    : copies.equals(Set.of(Copy.LOST)));
   }
 
   private boolean isReplicated() {

@@ -88,8 +88,8 @@ class HuntTest {
    * the last reads, lose the last readable or syncable copy, kill all masters just after an entry,
    * delete a marked object, have a pre-op refused, wake a former leader, ambush a mount that is
    * starting, read hidden bytes of a first piece, hold a new epoch until a scrub, roll a disk back
-   * to an earlier member id, lose a write after a chmod, or lose a frame of a call without a
-   * deadline.
+   * to an earlier member id, lose a write after a chmod, leave all copies to settling, clear the
+   * lease of a mount that hears nothing, or lose a frame of a call without a deadline.
    */
   @ParameterizedTest
   @ValueSource(
@@ -113,7 +113,9 @@ class HuntTest {
         3000221,
         5000421,
         1798677248,
-        1798728571630L
+        1798728571630L,
+        1798842813596L,
+        1798842813730L
       })
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {

@@ -15,6 +15,8 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.identity.Permissions;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.CreateVolume;
+import io.lockstep.wire.message.LeaseMode;
+import io.lockstep.wire.message.LeaseRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
@@ -189,7 +191,23 @@ public final class Cluster implements AutoCloseable {
   private void ask(String address, Request request, long timeoutNs, Peer.ReplyHandler then) {
     clearedLeases |= request.hasClearLeases();
     boolean command = Permissions.senders(request.getBodyCase()).contains(Role.ADMIN);
-    (command ? admin : master).peer(address).call(request, timeoutNs, then);
+    long askedNs = time.nowNs();
+    Peer.ReplyHandler noting =
+        (reply, payload) -> {
+          reply.getClearLeases().getRowsList().forEach(row -> onCleared(row, askedNs));
+          then.onReply(reply, payload);
+        };
+    (command ? admin : master).peer(address).call(request, timeoutNs, noting);
+  }
+
+  private void onCleared(LeaseRow lease, long atNs) {
+    for (MountNode mount : mounts) {
+      if (lease.getMode() == LeaseMode.EXCLUSIVE
+          && mount.isMounted()
+          && mount.session() == lease.getSession()) {
+        mount.lapses().onCleared(lease.getInode(), atNs);
+      }
+    }
   }
 
   /** A condition that the cluster can reach. */

@@ -7,7 +7,8 @@ import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.message.ReleaseLeaseItem;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.Consumer;
+import java.util.TreeMap;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
 
 /**
@@ -19,7 +20,11 @@ public final class Lapses {
   private final SimHost host;
   private final MasterNodes masters;
   private final Map<Long, Long> releasedNs = new HashMap<>();
-  private Consumer<Predicate<String>> listener = files -> {};
+
+  /** By inode: when an operator cleared a lease that the mount has not released since. */
+  private final Map<Long, Long> clearedNs = new TreeMap<>();
+
+  private ObjLongConsumer<Predicate<String>> listener = (files, sinceNs) -> {};
   private long endedSession;
   private long endedNs = -1;
   private long lastNs = -1;
@@ -30,8 +35,10 @@ public final class Lapses {
     this.masters = masters;
   }
 
-  /** At each lapse, the listener gets a test for the names of its files in the root. */
-  public void listen(Consumer<Predicate<String>> told) {
+  /**
+   * At each lapse, the listener gets a test for the names of its files in the root, and its time.
+   */
+  public void listen(ObjLongConsumer<Predicate<String>> told) {
     listener = told;
   }
 
@@ -55,39 +62,49 @@ public final class Lapses {
         endedSession = session;
         endedNs = host.time().nowNs();
         host.time().note("watch", "the log has ended the session of " + host.name());
-        onLapse(name -> true);
+        clearedNs.forEach(this::onLapseOf);
+        clearedNs.clear();
+        onLapse(name -> true, endedNs);
       }
     }
+  }
+
+  /** The lease ends now, though the mount accepts writes until it hears of that. */
+  void onCleared(long inode, long atNs) {
+    clearedNs.putIfAbsent(inode, atNs);
   }
 
   PeerDirectory watching(PeerDirectory peers) {
     return address ->
         (request, payload, timeoutNs, onReply) -> {
-          if (request.hasReleaseLease() && !request.getReleaseLease().getClean()) {
-            onUnclean(request.getReleaseLease().getInode());
+          if (request.hasReleaseLease()) {
+            onRelease(request.getReleaseLease().getInode(), request.getReleaseLease().getClean());
           }
           for (ReleaseLeaseItem item : request.getReleaseLeases().getLeasesList()) {
-            if (!item.getClean()) {
-              onUnclean(item.getInode());
-            }
+            onRelease(item.getInode(), item.getClean());
           }
           peers.peer(address).call(request, payload, timeoutNs, onReply);
         };
   }
 
-  private void onUnclean(long inode) {
-    if (keepsWork()) {
+  private void onRelease(long inode, boolean clean) {
+    Long sinceNs = clearedNs.remove(inode);
+    if (!clean && keepsWork()) {
       releasedNs.put(inode, host.time().nowNs());
-      onLapse(name -> masters.inodeInRoot(name).orElse(inode) == inode);
+      onLapseOf(inode, sinceNs == null ? host.time().nowNs() : sinceNs);
     }
+  }
+
+  private void onLapseOf(long inode, long sinceNs) {
+    onLapse(name -> masters.inodeInRoot(name).orElse(inode) == inode, sinceNs);
   }
 
   private boolean keepsWork() {
     return masters.catalogue(Catalogue::level) >= FeatureLevel.FOURTH;
   }
 
-  private void onLapse(Predicate<String> files) {
+  private void onLapse(Predicate<String> files, long sinceNs) {
     lastNs = host.time().nowNs();
-    listener.accept(files);
+    listener.accept(files, sinceNs);
   }
 }
