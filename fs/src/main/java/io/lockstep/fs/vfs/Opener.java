@@ -149,9 +149,7 @@ final class Opener {
     }
   }
 
-  /**
-   * Null if the name belongs to something that is no regular file, and the mode is not exclusive.
-   */
+  /** Null as {@link #createInode}, or if the file that it has found is gone (P32). */
   private @Nullable Opened tryCreate(
       CreateInode create, OpenMode mode, Predicate<Attributes> needsKernel) throws Outcome {
     LeaseProposal proposal = contents.propose(0, LeaseMode.EXCLUSIVE);
@@ -171,19 +169,26 @@ final class Opener {
       return new Opened(attributes, enter(attributes.getInode(), mode));
     }
     withdraw(proposal);
+    if (needsKernel.test(attributes)) {
+      openInodes.disown(attributes.getInode());
+      throw new Outcome(ErrorCode.STALE_HANDLE, "the name was taken meanwhile");
+    }
     try {
-      if (needsKernel.test(attributes)) {
-        throw new Outcome(ErrorCode.STALE_HANDLE, "the name was taken meanwhile");
-      }
+
       OpenFile file = enterExisting(create.getCaller(), attributes, mode);
       return new Opened(asked.showChanged(attributes, reply.getNames().getHeldElsewhere()), file);
     } catch (Outcome e) {
       openInodes.disown(attributes.getInode());
+      if (e.code() == ErrorCode.STALE_HANDLE) {
+        return null;
+      }
       throw e;
     }
   }
 
-  /** Null as {@link #tryCreate}. */
+  /**
+   * Null if the name belongs to something that is no regular file, and the mode is not exclusive.
+   */
   private @Nullable Reply createInode(
       CreateInode create, OpenMode mode, @Nullable LeaseProposal proposal) throws Outcome {
     try {

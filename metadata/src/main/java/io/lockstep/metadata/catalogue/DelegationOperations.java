@@ -130,8 +130,8 @@ final class DelegationOperations {
     boolean late = new Catalogue(state).session(operation.getSession()).getLate();
     for (ApplyChanges.Change change : changes) {
       ErrorCode code =
-          late && removesNewerBytes(state, change.getRemoveEntry())
-              ? ErrorCode.CONFLICT
+          late && change.hasRemoveEntry()
+              ? removeLate(state, operation, change)
               : apply(state, operation, change);
       if (!code.isOk()) {
         return Replies.failure(
@@ -154,9 +154,18 @@ final class DelegationOperations {
   }
 
   /** A write changes no directory, so it has left the delegation to the estate. */
-  private boolean removesNewerBytes(KvReader state, RemoveEntry removal) {
+  private ErrorCode removeLate(
+      KvTransaction state, LogOperation operation, ApplyChanges.Change change) {
+    RemoveEntry removal = change.getRemoveEntry();
     Attributes file = namespace.entry(state, removal.getParent(), removal.getName());
-    return file != null && ForeignWriters.isNoted(state, removal.getParent(), file.getInode());
+    if (file != null && ForeignWriters.isNoted(state, removal.getParent(), file.getInode())) {
+      return ErrorCode.CONFLICT;
+    }
+    ErrorCode code = apply(state, operation, change);
+    if (file != null) {
+      namespace.noteLateRemoval(state, file.getInode(), operation.getSession());
+    }
+    return code;
   }
 
   /** An heir has sent all changes from before, and gives back what it has inherited. */

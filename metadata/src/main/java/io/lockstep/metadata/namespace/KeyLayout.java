@@ -29,7 +29,8 @@ import java.nio.ByteBuffer;
  *
  * <p>A large file has its segments as entries, like a directory: see {@link SegmentRows}.
  *
- * <p>Orphan rows of older versions have no value.
+ * <p>Orphan rows of older versions have no value. After a late unlink (P32), the value ends with
+ * the session that sent it.
  *
  * <p>Positions in a directory <b>fall</b>, from 2^48 - 1. A listing goes from the newest entry to
  * the oldest, and its cursor is the position of the last entry seen. So an entry that is created

@@ -247,6 +247,16 @@ public final class Namespace {
     return Orphans.list(state, afterInode, max, wanted);
   }
 
+  /** Notes that a late unlink of this session has made the orphan (P32). Ignores other inodes. */
+  public void noteLateRemoval(KvTransaction transaction, long inode, long session) {
+    Orphans.noteLateRemoval(transaction, inode, session);
+  }
+
+  /** Whether the inode has lost its last name by a late unlink of another session than this. */
+  public boolean isRemovedLateByOther(KvReader state, long inode, long session) {
+    return Orphans.isRemovedLateByOther(state, inode, session);
+  }
+
   /**
    * Deletes an orphan and its xattrs. The master then deletes the object of the inode, if it had
    * one. Returns null if the inode is no orphan, if it has more segments than one call drops, or if

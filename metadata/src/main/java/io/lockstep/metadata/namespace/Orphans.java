@@ -11,6 +11,9 @@ import java.util.function.Predicate;
 
 /** Lists and deletes inodes that have no name. Immutable. */
 final class Orphans {
+  /** Where a row has the session whose late unlink made the orphan, if any did (P32). */
+  private static final int LATE_REMOVER = 2 * Long.BYTES;
+
   private Orphans() {}
 
   static List<Long> list(KvReader state, long afterInode, int max, Predicate<Orphan> wanted) {
@@ -37,6 +40,19 @@ final class Orphans {
     return value.length == 0
         ? new Orphan(inode, 0, 0)
         : new Orphan(inode, Keys.number(value, 0), Keys.number(value, Long.BYTES));
+  }
+
+  static void noteLateRemoval(KvTransaction state, long inode, long session) {
+    byte[] key = KeyLayout.orphan(inode);
+    byte[] row = state.get(key);
+    if (row != null) {
+      state.put(key, Keys.numbers(Keys.number(row, 0), Keys.number(row, Long.BYTES), session));
+    }
+  }
+
+  static boolean isRemovedLateByOther(KvReader state, long inode, long session) {
+    byte[] row = state.get(KeyLayout.orphan(inode));
+    return row != null && row.length > LATE_REMOVER && Keys.number(row, LATE_REMOVER) != session;
   }
 
   static Collected collect(

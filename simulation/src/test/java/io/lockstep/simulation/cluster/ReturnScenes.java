@@ -362,6 +362,23 @@ final class ReturnScenes extends ReturnStage {
     assertThat(exists(other, "a")).isTrue();
   }
 
+  /** An open finds the name before the return, and asks for the file after it. */
+  void removalCameInsideAnOpen() {
+    queueRemoval();
+    ignored = Request::hasOpenInode;
+    var opening =
+        begin(
+            other,
+            () -> other.vfs().files().create(ROOT, root, name("a"), 0644, OpenMode.READ_WRITE));
+    pass(1);
+    mend();
+    assertThat(exists(other, "a")).isFalse();
+    assertThat(opening).isNotDone();
+    ignored = request -> false;
+    end(opening);
+    assertThat(exists(other, "a")).isTrue();
+  }
+
   void neighbourOfARemovedFileWasWritten() {
     long theirs = open(other, "b");
     pass(6);

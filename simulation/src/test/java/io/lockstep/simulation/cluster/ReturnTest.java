@@ -32,6 +32,7 @@ class ReturnTest {
     REPLACED(ReturnScenes::removedNameWasReplaced),
     WRITTEN(ReturnScenes::removedFileWasWritten),
     OPENED(ReturnScenes::removedFileWasOpenedToWrite),
+    OPENING(ReturnScenes::removalCameInsideAnOpen),
 
     NEIGHBOUR(ReturnScenes::neighbourOfARemovedFileWasWritten),
     SNAPSHOT(ReturnScenes::snapshotCameBetween);
@@ -110,6 +111,8 @@ class ReturnTest {
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "if (late ||", "if ("),
     OVERLOOKS_AN_OPEN(
         Scene.OPENED, "metadata.server.names.Queries", "-> noteAndOpen(work)", "-> open(work)"),
+    OPENS_A_REMOVED_FILE(
+        Scene.OPENING, "metadata.namespace.Orphans", "row.length > LATE_REMOVER", "false"),
     HIDES_AN_OPEN(Scene.OPENED, "fs.vfs.Opener", "contents.isWriter(inode)", "true"),
     REMOVES_NEWER_BYTES(
         Scene.WRITTEN,

@@ -404,7 +404,7 @@ public final class Queries {
         work.request.toBuilder()
             .setGetAttributes(GetAttributes.newBuilder().setInode(inode))
             .build();
-    Reply openable = checkOpenable(inode);
+    Reply openable = checkOpenable(work.request);
     if (!Replies.isOk(openable)) {
       then.accept(openable);
       return;
@@ -429,11 +429,18 @@ public final class Queries {
         });
   }
 
-  private Reply checkOpenable(long inode) {
+  private Reply checkOpenable(Request open) {
+    long inode = open.getOpenInode().getInode();
     try (KvStore.Snapshot state = log.snapshot()) {
       Attributes file = state == null ? null : namespace.attributes(state, inode);
       if (state != null && namespace.isKept(state, inode)) {
         // A mount that was away may still have it open, but a snapshot has taken it over since.
+        return Replies.failure(ErrorCode.STALE_HANDLE, "inode " + inode + " is gone");
+      }
+      if (state != null
+          && open.getFileLeaseMode() == LeaseMode.EXCLUSIVE
+          && namespace.isRemovedLateByOther(state, inode, open.getSession())) {
+        // The opener has found a name that was removed long before. It must look again (P32).
         return Replies.failure(ErrorCode.STALE_HANDLE, "inode " + inode + " is gone");
       }
       // The kernel sends no read for an empty file, so only the open can fail (P31).
