@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.replication.buffer.BufferBudget;
+import io.lockstep.replication.buffer.WriteWindow;
 import io.lockstep.replication.buffer.Written;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.reads.FileReads;
@@ -184,6 +185,14 @@ final class ObjectContent implements Piece, Allocation.Content {
   private long writeBuffered(long offset, ByteBuffer piece, Descriptor.Begun begun) throws Outcome {
     int length = piece.remaining();
     long deadlineNs = session.operationDeadlineNs();
+    WriteWindow window = file.writeBack().window();
+    // A drop of the kernel's pages waits for the write-backs of mappings (P12).
+    if (!window.room().isDone() && !begun.scope().isMapped()) {
+      session
+          .waits()
+          .awaitCluster(
+              window.room(), Math.min(WriteWindow.WAIT_MAX_NS, deadlineNs - session.nowNs()));
+    }
     budget.take(file.lease().budgetShare(), length, deadlineNs - session.nowNs());
     // Waiting for the budget may have taken a while.
     if (session.isLeaseValid() && begun.mayGoOn()) {
@@ -196,6 +205,7 @@ final class ObjectContent implements Piece, Allocation.Content {
       if (written != null) {
         session.counters().add(Counters.Phase.BUFFERED_WRITES);
         budget.give(file.lease().budgetShare(), length - written.grownBytes());
+        window.onBuffered(written.grownBytes());
         if (written.requestReady()) {
           file.onRequestReady();
         }

@@ -6,6 +6,7 @@ import io.lockstep.replication.buffer.BlockCount;
 import io.lockstep.replication.buffer.BufferBudget;
 import io.lockstep.replication.buffer.ExtentBatch;
 import io.lockstep.replication.buffer.WriteBuffer;
+import io.lockstep.replication.buffer.WriteWindow;
 import io.lockstep.replication.buffer.Written;
 import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
@@ -32,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * BufferOwnership} owns the lease. That hold ends when the buffer has stayed empty, or when the
  * lease is needed elsewhere.
  *
- * <p>Confined to the replication agent, but for {@link #notePending}.
+ * <p>Confined to the replication agent, but for {@link #notePending} and {@link #window}.
  */
 public final class WriteBack {
   /** Hears of a small file that was sent in one piece. Called on the agent. */
@@ -56,6 +57,8 @@ public final class WriteBack {
   private final WriteCycles cycles;
   private final Losses losses;
   private final WriteBuffer buffer;
+  private final WriteWindow window = new WriteWindow();
+
   private final ArrayDeque<BufferedWrite> pending = new ArrayDeque<>();
   private final List<Barrier> barriers = new ArrayList<>();
   private final AtomicBoolean pumpAsked = new AtomicBoolean();
@@ -113,6 +116,11 @@ public final class WriteBack {
             pump();
           });
     }
+  }
+
+  /** Internal. By any thread. */
+  public WriteWindow window() {
+    return window;
   }
 
   boolean isIdle() {
@@ -269,6 +277,8 @@ public final class WriteBack {
     }
     session.counters().add(Counters.Phase.BUFFERED_WRITES);
     pages.begins(write);
+    window.onBuffered(written.grownBytes());
+
     budget.give(lease.budgetShare(), write.length() - written.grownBytes());
     write.writtenAt().complete(written.offset());
   }
@@ -332,12 +342,17 @@ public final class WriteBack {
     if (buffer.hasRipe(Long.MAX_VALUE)) {
       losses.add(ErrorCode.IO_ERROR);
     }
-    budget.give(lease.budgetShare(), buffer.drop());
+    free(buffer.drop());
     if (hold != null) {
       ending = true;
     }
     passBarriers();
     maybeEnd();
+  }
+
+  private void free(long bytes) {
+    budget.give(lease.budgetShare(), bytes);
+    window.onFreed(bytes, session.nowNs());
   }
 
   void pump() {
@@ -448,6 +463,11 @@ public final class WriteBack {
     }
 
     @Override
+    protected boolean bypassesBuffer() {
+      return false;
+    }
+
+    @Override
     public void start(LockEffect.Start start) {
       session.counters().add(Counters.Phase.FLUSHES);
       // Writes that are done later may reach a member after it has synced this one.
@@ -484,7 +504,7 @@ public final class WriteBack {
         }
       }
       // Only now: the notes for a successor must find these bytes unsent, unsynced or lost (P17).
-      budget.give(lease.budgetShare(), batch.capacity());
+      free(batch.capacity());
       buffer.flushed(batch);
       slots.give(batch);
       // Even if nothing was sent, the size here counts bytes that no member has: they must settle.
