@@ -14,6 +14,7 @@ import io.lockstep.wire.message.Request;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
@@ -68,7 +69,15 @@ public final class Members {
       Request request,
       Payload payload,
       BiConsumer<Reply, Payload> onReply) {
-    call(peer(view, member), request, payload, times.memberCallNs(), () -> true, onReply);
+    long queueNs = readsAt(view, member).transfers().outstanding() * Transfers.TURN_NS;
+    long timeoutNs = times.memberCallNs() + Math.min(queueNs, times.operationNs());
+    call(
+        peer(view, member),
+        request,
+        payload,
+        timeoutNs,
+        () -> true,
+        counting(view, member, request.getReadObject().getLength(), onReply));
   }
 
   /**
@@ -88,7 +97,32 @@ public final class Members {
         payload,
         configs.isPatient() ? PATIENCE_NS : times.operationNs(),
         mayRepeat,
-        onReply);
+        counting(view, member, payload.sizeBytes(), onReply));
+  }
+
+  /** Counts a large call to another machine as a transfer, until the result gets its reply. */
+  private BiConsumer<Reply, Payload> counting(
+      SetView view, int member, int bytes, BiConsumer<Reply, Payload> onReply) {
+    if (bytes < Transfers.BYTES_MIN || isNear(view, member)) {
+      return onReply;
+    }
+    Transfers transfers = readsAt(view, member).transfers();
+    long sentNs = configs.nowNs();
+    transfers.onSent();
+    return (reply, payload) -> {
+      transfers.onEnded(Replies.isOk(reply), sentNs, configs.nowNs());
+      onReply.accept(reply, payload);
+    };
+  }
+
+  /** See {@link Transfers#sinceProgressNs}. */
+  OptionalLong sinceProgressNs(SetView view, int member, long sentNs) {
+    return readsAt(view, member).transfers().sinceProgressNs(sentNs, configs.nowNs());
+  }
+
+  /** Internal. Whether a read that was sent at this time probably only waits for the link. */
+  public boolean isQueued(SetView view, int member, long sentNs) {
+    return readsAt(view, member).transfers().isQueued(sentNs, configs.nowNs());
   }
 
   private static void call(

@@ -3,7 +3,10 @@ package io.lockstep.replication.members;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** The reads of this mount at one storage daemon. Guarded by its own monitor. */
+/**
+ * The reads of this mount at one storage daemon, and what they may queue behind. Guarded by its own
+ * monitor.
+ */
 final class ReadLoad {
   /** More reads than one stream has under way. */
   private static final int STREAM_READS_MAX = 8;
@@ -18,6 +21,7 @@ final class ReadLoad {
 
   static final int IDLE_MAX = 1024;
 
+  private final Transfers transfers = new Transfers();
   private int outstanding;
   private long silentSinceNs;
   private long avoidedUntilNs;
@@ -32,6 +36,10 @@ final class ReadLoad {
       table.values().removeIf(load -> load.isIdle(nowNs));
     }
     return table.computeIfAbsent(address, key -> new ReadLoad(nowNs));
+  }
+
+  Transfers transfers() {
+    return transfers;
   }
 
   synchronized void onSent(long nowNs) {
@@ -63,7 +71,7 @@ final class ReadLoad {
 
   /** Whether a new instance would give the same answers. */
   private synchronized boolean isIdle(long nowNs) {
-    return outstanding == 0 && keepsUp(nowNs);
+    return outstanding == 0 && transfers.outstanding() == 0 && keepsUp(nowNs);
   }
 
   private boolean isSlow(long nowNs) {

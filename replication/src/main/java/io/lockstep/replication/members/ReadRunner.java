@@ -112,12 +112,21 @@ public final class ReadRunner {
     outstanding++;
     members.read(
         view, member.id(), request, (reply, payload) -> session.run(() -> onReply(reply, payload)));
-    hedge = session.schedule(HEDGE_NS, this::maybeHedge);
+    armHedge(view, member.id(), session.nowNs());
     return true;
   }
 
-  private void maybeHedge() {
-    if (!done && outstanding == 1) {
+  private void armHedge(SetView view, int member, long sentNs) {
+    hedge = session.schedule(HEDGE_NS, () -> maybeHedge(view, member, sentNs));
+  }
+
+  private void maybeHedge(SetView view, int member, long sentNs) {
+    if (done || outstanding != 1) {
+      return;
+    }
+    if (members.isQueued(view, member, sentNs)) {
+      armHedge(view, member, sentNs);
+    } else {
       tryAsk(configs.view(file.set()));
     }
   }

@@ -79,6 +79,7 @@ public final class TransactionRunner {
 
   private final MountSession session;
   private final WriteBundler bundler;
+  private final Members members;
   private final ConfigCache configs;
   private final long set;
   private final Message message;
@@ -94,6 +95,7 @@ public final class TransactionRunner {
   private Agent.Timer overdue = () -> {};
 
   private int timedRound;
+  private long roundSentNs;
 
   private final @Nullable Pausable lease;
 
@@ -110,13 +112,14 @@ public final class TransactionRunner {
   TransactionRunner(
       MountSession session,
       WriteBundler bundler,
-      ConfigCache configs,
+      Members members,
       Transaction transaction,
       Work work,
       Consumer<TransactionEffect.Done> onDone) {
     this.session = session;
     this.bundler = bundler;
-    this.configs = configs;
+    this.members = members;
+    this.configs = members.configs();
     this.set = work.set;
     this.message = work.message;
     this.payload = work.payload;
@@ -248,6 +251,8 @@ public final class TransactionRunner {
     }
     if (send.round() != timedRound) {
       timedRound = send.round();
+      roundSentNs = session.nowNs();
+
       armOverdue();
     }
     unansweredNs.putIfAbsent(send.member(), session.nowNs());
@@ -262,8 +267,12 @@ public final class TransactionRunner {
   }
 
   private void armOverdue() {
+    armOverdue(session.times().memberCallNs());
+  }
+
+  private void armOverdue(long delayNs) {
     int round = timedRound;
-    long delayNs = session.times().memberCallNs();
+
     long leftNs = deadlineNs - session.nowNs();
     overdue.cancel();
     overdue = session.schedule(Math.min(delayNs, leftNs), () -> onOverdue(round));
@@ -273,12 +282,15 @@ public final class TransactionRunner {
     if (round != timedRound || transaction.isDone()) {
       return;
     }
+    long graceNs = graceNs();
     if (isPaused()) {
       unlessPaused(this::armOverdue);
     } else if (message.hasLostItsLease()) {
       run(transaction.onLeaseLost());
     } else if (deadlineNs - session.nowNs() <= 0) {
       run(transaction.onDeadline());
+    } else if (graceNs > 0) {
+      armOverdue(graceNs);
     } else {
       armOverdue();
       run(transaction.onOverdue());
@@ -290,6 +302,17 @@ public final class TransactionRunner {
         }
       }
     }
+  }
+
+  /** The time until a member is late. Moving up behind earlier transfers does not count (P8). */
+  private long graceNs() {
+    long callNs = session.times().memberCallNs();
+    SetView view = configs.view(set);
+    return unansweredNs.keySet().stream()
+        .mapToLong(
+            member -> callNs - members.sinceProgressNs(view, member, roundSentNs).orElse(callNs))
+        .min()
+        .orElse(0);
   }
 
   private void onReply(TransactionEffect.Send send, Reply reply) {

@@ -136,7 +136,7 @@ public final class Transactions {
         new TransactionRunner(
             session,
             bundler,
-            members.configs(),
+            members,
             transaction,
             new TransactionRunner.Work(set, message, payload),
             done -> {

@@ -38,7 +38,10 @@ final class QuickRead {
   /** The file cannot be read in this way just now. The target is unchanged. */
   static final int NOT_READ = -1;
 
-  /** How long to wait for the member. {@link ReadRunner} then asks another one, too. */
+  /**
+   * How long to wait for the member, unless the link is busy. {@link ReadRunner} then asks another
+   * one, too.
+   */
   private static final long PATIENCE_NS = TimeUnit.MILLISECONDS.toNanos(300);
 
   /** Larger reads are cheap for their size already. */
@@ -255,9 +258,17 @@ final class QuickRead {
                 payload.release();
               }
             });
-    if (!session.waits().await(future, PATIENCE_NS) && future.cancel(false)) {
-      return null;
+    long sentNs = session.nowNs();
+    long deadlineNs = session.operationDeadlineNs();
+    while (!session.waits().await(future, PATIENCE_NS)) {
+      source.lease().onRead();
+      boolean waits =
+          source.members().isQueued(view, member.id(), sentNs) && mayWait(begun, deadlineNs);
+      if (!waits && future.cancel(false)) {
+        return null;
+      }
     }
+
     Answer answer = future.join();
     boolean mayBeLost = answer.payload.sizeBytes() == 0 && offset < source.buffer().receivedSize();
     if (!Replies.isOk(answer.reply) || mayBeLost) {
@@ -265,6 +276,14 @@ final class QuickRead {
       return null;
     }
     return answer.payload;
+  }
+
+  /** The end of a lease must not wait for the pages that the caller has locked (P12). */
+  private boolean mayWait(FileLease.ReadGrant begun, long deadlineNs) {
+    return begun.equals(source.lease().readable())
+        && session.isLeaseValid()
+        && !session.waits().isGivenUp()
+        && deadlineNs - session.nowNs() > 0;
   }
 
   /** Copies the bytes. Those that the member does not have are a hole. */
