@@ -40,11 +40,12 @@ public final class WriteWindow {
     return room;
   }
 
-  public void onBuffered(long bytes) {
+  /** Only a stream is held back. Scattered writes wait in the buffer to be sent together. */
+  public void onBuffered(Written write) {
     lock.lock();
     try {
-      bufferedBytes += bytes;
-      if (isFull() && room.isDone()) {
+      bufferedBytes += write.grownBytes();
+      if (write.requestReady() && isFull() && room.isDone()) {
         room = new CompletableFuture<>();
       }
     } finally {

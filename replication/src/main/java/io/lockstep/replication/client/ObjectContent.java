@@ -205,7 +205,7 @@ final class ObjectContent implements Piece, Allocation.Content {
       if (written != null) {
         session.counters().add(Counters.Phase.BUFFERED_WRITES);
         budget.give(file.lease().budgetShare(), length - written.grownBytes());
-        window.onBuffered(written.grownBytes());
+        window.onBuffered(written);
         if (written.requestReady()) {
           file.onRequestReady();
         }

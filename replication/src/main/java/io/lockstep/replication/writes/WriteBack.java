@@ -277,7 +277,7 @@ public final class WriteBack {
     }
     session.counters().add(Counters.Phase.BUFFERED_WRITES);
     pages.begins(write);
-    window.onBuffered(written.grownBytes());
+    window.onBuffered(written);
 
     budget.give(lease.budgetShare(), write.length() - written.grownBytes());
     write.writtenAt().complete(written.offset());
