@@ -64,6 +64,7 @@ class LincheckTest {
           "replication.pages.Waiters",
           "replication.reads.ChunkCache",
           "replication.buffer.WriteBuffer",
+          "replication.buffer.WriteWindow",
           "replication.pages.WritesUnderWay",
           "replication.writes.ClosedInodes",
           "replication.writes.OwnershipEnds",

@@ -174,7 +174,6 @@ final class Opener {
       throw new Outcome(ErrorCode.STALE_HANDLE, "the name was taken meanwhile");
     }
     try {
-
       OpenFile file = enterExisting(create.getCaller(), attributes, mode);
       return new Opened(asked.showChanged(attributes, reply.getNames().getHeldElsewhere()), file);
     } catch (Outcome e) {

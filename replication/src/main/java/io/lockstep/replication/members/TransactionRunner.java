@@ -252,7 +252,6 @@ public final class TransactionRunner {
     if (send.round() != timedRound) {
       timedRound = send.round();
       roundSentNs = session.nowNs();
-
       armOverdue();
     }
     unansweredNs.putIfAbsent(send.member(), session.nowNs());
@@ -272,7 +271,6 @@ public final class TransactionRunner {
 
   private void armOverdue(long delayNs) {
     int round = timedRound;
-
     long leftNs = deadlineNs - session.nowNs();
     overdue.cancel();
     overdue = session.schedule(Math.min(delayNs, leftNs), () -> onOverdue(round));

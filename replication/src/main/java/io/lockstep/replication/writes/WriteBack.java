@@ -58,7 +58,6 @@ public final class WriteBack {
   private final Losses losses;
   private final WriteBuffer buffer;
   private final WriteWindow window = new WriteWindow();
-
   private final ArrayDeque<BufferedWrite> pending = new ArrayDeque<>();
   private final List<Barrier> barriers = new ArrayList<>();
   private final AtomicBoolean pumpAsked = new AtomicBoolean();
@@ -278,7 +277,6 @@ public final class WriteBack {
     session.counters().add(Counters.Phase.BUFFERED_WRITES);
     pages.begins(write);
     window.onBuffered(written);
-
     budget.give(lease.budgetShare(), write.length() - written.grownBytes());
     write.writtenAt().complete(written.offset());
   }
