@@ -11,10 +11,13 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetLock;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -297,7 +300,16 @@ public final class LockSession {
 
   /** See {@link io.lockstep.replication.session.Tenure#mayArriveLate}. */
   public void mayArriveLate(long acceptedNs, long endedInTerm, Consumer<Boolean> then) {
-    ReclaimLocks.Builder question = released.question(acceptedNs, endedInTerm);
+    askAboutReleases(acceptedNs, endedInTerm, inode -> true, then);
+  }
+
+  /**
+   * A question counts all uses since its first release, which may be that of another file. So it is
+   * repeated for the refused files alone, until none is left or all are refused.
+   */
+  private void askAboutReleases(
+      long acceptedNs, long endedInTerm, LongPredicate files, Consumer<Boolean> then) {
+    ReclaimLocks.Builder question = released.question(acceptedNs, endedInTerm, files);
     if (question == null || question.getLocksCount() == 0 || !hasTenure()) {
       then.accept(question != null && question.getLocksCount() == 0);
       return;
@@ -307,11 +319,20 @@ public final class LockSession {
         times.memberCallNs(),
         (reply, payload) -> {
           payload.release();
+          Set<Long> refused =
+              reply.getReclaimLocks().getRefusedList().stream()
+                  .map(index -> question.getLocks(index).getInode())
+                  .collect(Collectors.toSet());
+          boolean allRefused =
+              question.getLocksList().stream().allMatch(lock -> refused.contains(lock.getInode()));
           if (LockReclaim.isWorthRepeating(Replies.code(reply))) {
             agent.schedule(RETRY_NS, () -> mayArriveLate(acceptedNs, endedInTerm, then));
+          } else if (!Replies.isOk(reply) || allRefused) {
+            agent.deliver(() -> then.accept(false));
+          } else if (refused.isEmpty()) {
+            agent.deliver(() -> then.accept(true));
           } else {
-            boolean unused = Replies.isOk(reply) && reply.getReclaimLocks().getRefusedCount() == 0;
-            agent.deliver(() -> then.accept(unused));
+            agent.deliver(() -> askAboutReleases(acceptedNs, endedInTerm, refused::contains, then));
           }
         });
   }

@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,7 +73,7 @@ final class ReleasedLocks {
    *
    * @param endedInTerm the term from which on others could miss the work; 0 = only since an expiry
    */
-  ReclaimLocks.@Nullable Builder question(long sinceNs, long endedInTerm) {
+  ReclaimLocks.@Nullable Builder question(long sinceNs, long endedInTerm, LongPredicate files) {
     if (forgottenNs != null && forgottenNs - sinceNs >= 0) {
       return null;
     }
@@ -80,6 +81,7 @@ final class ReleasedLocks {
         releases.entrySet().stream()
             .filter(release -> release.getValue() - sinceNs >= 0)
             .map(Map.Entry::getKey)
+            .filter(release -> files.test(release.inode))
             .toList();
     LockdPosition first = later.isEmpty() ? LockdPosition.FIRST : later.get(0).after;
     long holder =

@@ -262,6 +262,17 @@ final class KeptBytesScenes extends ReturnStage {
     expectLoss("abc");
   }
 
+  void lockWasTakenOnlyAfterItsForeignUse() {
+    long guard = lock(away, "guard");
+    appendInto(Outage.MEMBERS);
+    set(away, guard, LockAction.UNLOCK);
+    set(other, lock(other, "later"), LockAction.UNLOCK);
+    set(away, lock(away, "later"), LockAction.UNLOCK);
+    assertThat(end(read(other, theirs))).isEqualTo("abc");
+    mend();
+    expect("abcd");
+  }
+
   void lockWasReleasedUnderAnEarlierLeader() {
     long guard = lock(away, "guard");
     appendInto(Outage.MEMBERS);

@@ -26,6 +26,7 @@ class KeptBytesTest {
     FOREIGN_PIECE(KeptBytesScenes::foreignWriteToAnotherPieceWins),
     FOREIGN_LOCK(it -> it.releasedLockWasTaken(false)),
     FORGOTTEN_LOCK(it -> it.releasedLockWasTaken(true)),
+    EARLIER_USE(KeptBytesScenes::lockWasTakenOnlyAfterItsForeignUse),
     EARLIER_LEADER(KeptBytesScenes::lockWasReleasedUnderAnEarlierLeader),
     LOST_GUARD(KeptBytesScenes::waitingWriteHasLostItsGuard),
     LATER_CALL(KeptBytesScenes::laterCallWaitsForTheNextLease),
@@ -88,6 +89,8 @@ class KeptBytesTest {
         "metadata.namespace.Segments",
         "change.level() >= FeatureLevel.FOURTH",
         "false"),
+    COUNTS_AN_EARLIER_USE(
+        Scene.EARLIER_USE, "fs.locks.LockSession", "|| allRefused", "|| !refused.isEmpty()"),
     IGNORES_RELEASED_LOCKS(Scene.FOREIGN_LOCK, SUSPENSION, "may ? goOn", "true ? goOn"),
     TRUSTS_A_LATER_LEADER(
         Scene.FORGOTTEN_LOCK, "fs.locks.ReleasedLocks", "endedInTerm == 0", "endedInTerm >= 0"),
