@@ -11,6 +11,7 @@ import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.segments.Piece;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.writes.BufferedWrite;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.DirectWrite;
@@ -188,10 +189,11 @@ final class ObjectContent implements Piece, Allocation.Content {
     WriteWindow window = file.writeBack().window();
     // A drop of the kernel's pages waits for the write-backs of mappings (P12).
     if (!window.room().isDone() && !begun.scope().isMapped()) {
-      session
-          .waits()
-          .awaitCluster(
-              window.room(), Math.min(WriteWindow.WAIT_MAX_NS, deadlineNs - session.nowNs()));
+      Waits waits = session.waits();
+      long waitNs = Math.min(WriteWindow.WAIT_MAX_NS, deadlineNs - session.nowNs());
+      if (!waits.awaitCluster(window.room(), waitNs) && waits.isGivenUp()) {
+        throw new Outcome(ErrorCode.TIMED_OUT, "the write-back buffer stayed full");
+      }
     }
     budget.take(file.lease().budgetShare(), length, deadlineNs - session.nowNs());
     // Waiting for the budget may have taken a while.

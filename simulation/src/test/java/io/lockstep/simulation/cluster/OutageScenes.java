@@ -40,9 +40,13 @@ final class OutageScenes implements AutoCloseable {
   private long handle;
 
   OutageScenes(int replicas) {
+    this(replicas, SEGMENT_BYTES);
+  }
+
+  OutageScenes(int replicas, int segmentBytes) {
     cluster =
         new Cluster(
-            1, replicas, 2, Variants.production().withPatientMounts().withSegments(SEGMENT_BYTES));
+            1, replicas, 2, Variants.production().withPatientMounts().withSegments(segmentBytes));
     cluster.start(replicas);
     mount = cluster.mounts().get(0);
     other = cluster.mounts().get(1);
@@ -128,6 +132,21 @@ final class OutageScenes implements AutoCloseable {
     kill(begin(this::sync));
     assertThat(mount.counters().get("syncs")).isEqualTo(begun);
     succeed(begin(this::sync));
+  }
+
+  void heldBackStreamIsKilled() {
+    cluster.storages().get(0).host().pause(TimeUnit.SECONDS.toNanos(4));
+    String piece = "b".repeat(1 << 20);
+    for (int i = 0; i < 3; i++) {
+      succeed(begin(() -> append(piece)));
+    }
+    kill(begin(() -> append("c")));
+    succeed(begin(this::sync));
+    succeed(
+        begin(
+            () ->
+                assertThat(vfs.files().read(handle, 3L * piece.length(), ByteBuffer.allocate(2)))
+                    .isOne()));
   }
 
   void readerFindsNoReplica() {

@@ -88,4 +88,17 @@ class WrittenStreamTest {
     assertThat(stream.queueMaxNs).isLessThan(TimeUnit.SECONDS.toNanos(2));
     assertThat(stream.tookNs).isLessThan(25 * stream.mibNs);
   }
+
+  @Test
+  void killedWriteThatWasHeldBackIsNotSent() {
+    dropsAKilledWrite();
+    Patch.of("io.lockstep.replication.client.ObjectContent", "waits.isGivenUp()", "false")
+        .assertCaughtBy(WrittenStreamTest::dropsAKilledWrite);
+  }
+
+  private static void dropsAKilledWrite() {
+    try (OutageScenes scenes = new OutageScenes(1, 64 * MIB)) {
+      scenes.heldBackStreamIsKilled();
+    }
+  }
 }
