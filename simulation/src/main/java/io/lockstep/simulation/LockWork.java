@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.check.LockHistory;
 import io.lockstep.simulation.check.LockHistory.Fence;
 import io.lockstep.simulation.check.LockHistory.Hold;
@@ -14,6 +15,8 @@ import io.lockstep.simulation.check.SnapshotImage;
 import io.lockstep.wire.message.LockAction;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -24,6 +27,9 @@ final class LockWork implements Application.Work {
   /** Hands out numbers, each of them once. Confined to the thread of the simulation. */
   static final class Board {
     private int last;
+
+    /** The mount that has accepted each number whose fsync has not succeeded. */
+    private final Map<Integer, Vfs> unsynced = new HashMap<>();
   }
 
   private static final String NAME = "counter";
@@ -142,6 +148,11 @@ final class LockWork implements Application.Work {
     long startNs = app.time.nowNs();
     int number = read();
     locks.held(hold, startNs);
+    if (app.vfs().equals(board.unsynced.get(number))) {
+      // Its writer was killed or has timed out, so a crash of this mount may still take it back.
+      app.vfs().files().fsync(handle, true);
+      board.unsynced.remove(number);
+    }
     app.sleep(1 + (long) (app.chance.nextDouble() * HOLD_NS_MAX));
     if (exclusive) {
       int next = ++board.last;
@@ -151,7 +162,9 @@ final class LockWork implements Application.Work {
         ByteBuffer bytes = ByteBuffer.allocate(4).putInt(next).flip();
         app.write(handle, 0, bytes, false);
         locks.held(hold, writeNs);
+        board.unsynced.put(next, app.vfs());
         app.vfs().files().fsync(handle, app.chance.nextBoolean());
+        board.unsynced.remove(next);
         result = Result.DONE;
       } finally {
         replaced(number, next, result, startNs);
