@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Clock;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.posix.ChangeTimes;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -79,7 +80,7 @@ final class ClusterClock implements Clock {
           masters
               .peer(address)
               .call(
-                  request,
+                  request.getSequence() == 0 ? request : ordered(request),
                   payload,
                   timeoutNs,
                   (reply, body) -> {
@@ -87,6 +88,15 @@ final class ClusterClock implements Clock {
                     onReply.onReply(reply, body);
                   });
         };
+  }
+
+  /** This clock may be a little ahead. The leader then gives the change the next nanosecond. */
+  private Request ordered(Request change) {
+    long afterNs;
+    synchronized (lock) {
+      afterNs = bounds == null ? 0 : shownNs++;
+    }
+    return change.toBuilder().setAfterTimeNs(afterNs).build();
   }
 
   void onAnswer(long sentNs, Reply reply) {

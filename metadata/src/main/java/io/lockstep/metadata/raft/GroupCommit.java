@@ -6,6 +6,7 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.posix.ChangeTimes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -114,7 +115,9 @@ public final class GroupCommit {
     List<Done> dones = new ArrayList<>();
     long nowNs = agent.clock().wallTimeNs();
     for (Waiting next : takeForEntry()) {
-      entry.addOperations(next.operation().setWallTimeNs(nowNs));
+      // Until here, an operation has the time that it must follow, or 0 (P27).
+      long timeNs = ChangeTimes.after(next.operation().getWallTimeNs(), nowNs);
+      entry.addOperations(next.operation().setWallTimeNs(timeNs));
       dones.add(next.done());
     }
     entriesInFlight++;

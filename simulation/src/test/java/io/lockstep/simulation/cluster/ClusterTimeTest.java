@@ -161,6 +161,29 @@ class ClusterTimeTest {
   }
 
   @Test
+  void chmodMovesTheCtimeThoughItsMountWasAhead() {
+    it = new SizeCase(1, 3, Variants.production());
+    it.first.run(file -> file.append("a"));
+    jumpLeader(-SECOND_NS / 2);
+    for (Steps change :
+        List.<Steps>of(
+            file -> file.append("b"),
+            file -> file.set(new AttributeChange().mode(0604)),
+            file -> file.append("c"))) {
+      long beforeNs = nanos(it.first.stat().getCtime());
+      it.first.run(change);
+      assertThat(nanos(it.first.stat().getCtime())).isGreaterThan(beforeNs);
+    }
+    assertThat(times(it.second.stat())).isEqualTo(times(it.first.stat()));
+  }
+
+  @Test
+  void changeDatedBeforeAWriteOfItsMountIsCaught() {
+    Patch.of("io.lockstep.fs.client.ClusterClock", "shownNs++", "0")
+        .assertCaughtBy(() -> play(ClusterTimeTest::chmodMovesTheCtimeThoughItsMountWasAhead));
+  }
+
+  @Test
   void nextWriteBringsTheTimesBackFromTheFuture() {
     start(1, Variants.production());
     for (Steps write : WRITES) {

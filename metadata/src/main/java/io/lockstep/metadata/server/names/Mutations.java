@@ -156,6 +156,7 @@ public final class Mutations {
             .setSession(id.session)
             .setSequence(id.sequence)
             .setLowWater(request.getLowWater())
+            .setWallTimeNs(request.getAfterTimeNs())
             .setMutation(
                 request.toBuilder()
                     .clearCall()
@@ -163,6 +164,7 @@ public final class Mutations {
                     .clearSequence()
                     .clearLowWater()
                     .clearTimeoutMs()
+                    .clearAfterTimeNs()
                     .clearNamesLease()
                     .clearFoundNamesLease()
                     .clearFileLease()
