@@ -89,7 +89,8 @@ class HuntTest {
    * delete a marked object, have a pre-op refused, wake a former leader, ambush a mount that is
    * starting, read hidden bytes of a first piece, hold a new epoch until a scrub, roll a disk back
    * to an earlier member id, lose a write after a chmod, leave all copies to settling, clear the
-   * lease of a mount that hears nothing, or lose a frame of a call without a deadline.
+   * lease of a mount that hears nothing, lose a frame of a call without a deadline, or kill a
+   * program in its fsync, and then its mount.
    */
   @ParameterizedTest
   @ValueSource(
@@ -115,7 +116,8 @@ class HuntTest {
         1798677248,
         1798728571630L,
         1798842813596L,
-        1798842813730L
+        1798842813730L,
+        1798856731258L
       })
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {
@@ -144,6 +146,11 @@ class HuntTest {
   @Test
   void writerThatMissedAnEpochAsksNoFormerMember() {
     assertThat(run(59030).problems()).isEmpty();
+  }
+
+  @Test
+  void snapshotFromBeforeAnUpgradeOutlivesARestore() {
+    assertThat(run(1798856730193L).problems()).isEmpty();
   }
 
   @Test

@@ -68,7 +68,11 @@ public final class Levels {
     if (!behind.isEmpty()) {
       return blocked(level, behind);
     }
+    boolean reachesFourth = catalogue.level() < FeatureLevel.FOURTH && level >= FeatureLevel.FOURTH;
     state.put(Keys.of(Tables.LEVEL), Keys.numbers(level));
+    if (reachesFourth) {
+      SnapshotSurvival.onUpgrade(state);
+    }
     return Replies.OK;
   }
 

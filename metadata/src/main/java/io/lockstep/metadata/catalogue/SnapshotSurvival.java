@@ -57,10 +57,28 @@ public final class SnapshotSurvival {
     }
     SnapshotRecord.Builder ready = snapshot.toBuilder().clearReadyEpochs();
     for (SetEpoch each : snapshot.getReopenedList()) {
-      ready.addReadyEpochs(
-          each.toBuilder().setEpoch(catalogue.set(each.getSet()).getConfig().getEpoch()));
+      SetRecord set = catalogue.set(each.getSet());
+      if (set != null) {
+        ready.addReadyEpochs(each.toBuilder().setEpoch(set.getConfig().getEpoch()));
+      }
     }
     return ready.setReadyStamp(new StampTable(state).number()).build();
+  }
+
+  /** The snapshots of lower levels have noted nothing, so they count as ready from now on. */
+  static void onUpgrade(KvTransaction state) {
+    Catalogue catalogue = new Catalogue(state);
+    for (VolumeRecord volume : catalogue.volumes()) {
+      VolumeSnapshotsRecord.Builder all = catalogue.snapshots(volume.getVolume()).toBuilder();
+      for (int i = 0; i < all.getSnapshotsCount(); i++) {
+        if (all.getSnapshots(i).getState() == SnapshotRecord.State.READY) {
+          all.setSnapshots(i, onReady(state, all.getSnapshots(i)));
+        }
+      }
+      if (all.getSnapshotsCount() > 0) {
+        Catalogue.put(state, volume.getVolume(), all.build());
+      }
+    }
   }
 
   /** Returns the set with what the backup knows. An unfinished restore keeps its own values. */
@@ -126,10 +144,16 @@ public final class SnapshotSurvival {
         || set.getFoundStamp() + RestoreQuorum.LAG_MAX < set.getBackupStamp();
   }
 
+  /** Such replicas may be older than any snapshot, even at the same epoch. */
+  private static boolean isFromBeforeStamps(SetRecord set) {
+    return set.getFoundStamp() == 0 && set.getBackupStamp() > RestoreQuorum.LAG_MAX;
+  }
+
   private static boolean isBehind(SetRecord set, SnapshotRecord snapshot) {
     return set.getFoundEpoch()
             < epochOf(set, snapshot.getReadyEpochsList()).orElse(set.getBackupEpoch())
-        || set.getFoundStamp() + RestoreQuorum.LAG_MAX < snapshot.getReadyStamp();
+        || set.getFoundStamp() + RestoreQuorum.LAG_MAX < snapshot.getReadyStamp()
+        || isFromBeforeStamps(set);
   }
 
   private static OptionalLong epochOf(SetRecord set, List<SetEpoch> epochs) {

@@ -43,6 +43,13 @@ class SnapshotSurvivalTest {
   }
 
   @Test
+  void snapshotOfALowerLevelNeedsReplicasFromAfterTheUpgrade() {
+    assertThat(new Backup(READY_EPOCH).upgraded().meets(READY_EPOCH, 1).survives()).isTrue();
+    assertThat(new Backup(READY_EPOCH).upgraded().meets(READY_EPOCH - 1, 1).survives()).isFalse();
+    assertThat(new Backup(READY_EPOCH).upgraded().meets(EPOCH, 0).survives()).isFalse();
+  }
+
+  @Test
   void noJumpMayLieBetweenBackupAndReplicas() {
     long jumped = EPOCH + EpochJumps.LENGTH;
     assertThat(new Backup(jumped).meets(jumped, STAMP).survives()).isTrue();
@@ -79,9 +86,11 @@ class SnapshotSurvivalTest {
       textBlock =
           """
       snapshot.getReadyStamp(); 0
-      set.getBackupStamp(); 0
+      < set.getBackupStamp(); < 0
       set.getBackupHistory(); set.getFoundHistory()
       set.hasFoundHistory(); false
+          set.getFoundStamp() == 0; false
+          State.READY; State.UNRECOGNIZED
       isBetween(set.getFoundEpoch(),; isBetween(0,
       """)
   void mutantIsCaught(String right, String wrong) {
@@ -90,6 +99,7 @@ class SnapshotSurvivalTest {
             () -> {
               SnapshotSurvivalTest test = new SnapshotSurvivalTest();
               test.replicasMustHaveReachedTheSnapshot();
+              test.snapshotOfALowerLevelNeedsReplicasFromAfterTheUpgrade();
               test.noJumpMayLieBetweenBackupAndReplicas();
               test.aForkCountsEvenIfItHasMadeNoFile();
               test.largeCopiesAreDoubtedOnReplicasThatAreBehind();
@@ -134,6 +144,24 @@ class SnapshotSurvivalTest {
               .setReadyStamp(READY_STAMP);
       Catalogue.put(
           state, VOLUME, VolumeSnapshotsRecord.newBuilder().addSnapshots(snapshot).build());
+    }
+
+    /** Its snapshot is from level 3. After the upgrade, the epoch and the stamp have risen. */
+    Backup upgraded() {
+      state.put(Keys.of(Tables.LEVEL), Keys.numbers(FeatureLevel.THIRD));
+      state.delete(Keys.of(Tables.STAMP));
+      VolumeSnapshotsRecord.Builder all = catalogue.snapshots(VOLUME).toBuilder();
+      all.getSnapshotsBuilder(0)
+          .setState(SnapshotRecord.State.READY)
+          .clearReadyEpochs()
+          .clearReadyStamp();
+      Catalogue.put(state, VOLUME, all.build());
+      Levels.PRODUCTION.raise(state, FeatureLevel.FOURTH);
+      state.put(Keys.of(Tables.STAMP), Keys.numbers(STAMP));
+      SetRecord.Builder set = catalogue.set(SET).toBuilder();
+      set.getConfigBuilder().setEpoch(EPOCH);
+      Catalogue.put(state, set.build());
+      return this;
     }
 
     Backup otherLeaderAt(long index) {
