@@ -154,6 +154,14 @@ class HuntTest {
   }
 
   @Test
+  void restartedMemberRefusesItselfAsASource() {
+    Runnable seed = () -> assertThat(run(1798858325713L).problems()).isEmpty();
+    seed.run();
+    Patch.of("io.lockstep.storage.server.objects.OwnReads", "return SELF;", "return null;")
+        .assertCaughtBy(seed::run);
+  }
+
+  @Test
   void seedReplaysAlsoBesideItself() {
     for (long seed : LAST_SEED > 0 ? List.of(6L, 14L) : List.of(6L)) {
       CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));

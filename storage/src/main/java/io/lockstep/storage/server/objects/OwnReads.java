@@ -9,6 +9,8 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.identity.Holder;
+import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 
@@ -17,6 +19,9 @@ import io.lockstep.wire.message.Request;
  * are those that another member would send. Immutable.
  */
 public final class OwnReads {
+  private static final PeerIdentity SELF =
+      new PeerIdentity(Role.STORAGE, Holder.OF_SECRET, "this daemon", 0, 0, null, 0, push -> false);
+
   private final DaemonContext context;
   private final long set;
 
@@ -61,7 +66,7 @@ public final class OwnReads {
 
     @Override
     public PeerIdentity peer() {
-      throw Check.unreachable("a read of this member's own object has no sender");
+      return SELF;
     }
   }
 }
