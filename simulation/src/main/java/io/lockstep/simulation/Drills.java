@@ -15,6 +15,7 @@ import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CreateSnapshot;
+import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -287,6 +288,7 @@ final class Drills {
         replicas > 1 && random.nextBoolean() ? Optional.of(damageDisk()) : Optional.empty();
     masters.restore(backup.getAsLong(), new Restoring(0, cluster.time().nowNs()));
     cluster.await("the restored master", END_SECONDS, masters::isLeading);
+    deleteUnfinishedClones();
     stage.shake();
     cluster.await(
         "all sets to be found",
@@ -296,6 +298,18 @@ final class Drills {
     damaged.ifPresent(this::scrub);
     stage.rest();
     readVolume().requireFilesOf(before, "after a restore");
+  }
+
+  /** A restore leaves that to the operator. */
+  private void deleteUnfinishedClones() {
+    for (VolumeRecord volume : masters.catalogue(Catalogue::volumes)) {
+      if (volume.getState() == VolumeRecord.State.CLONING) {
+        order(
+            Request.newBuilder()
+                .setDeleteVolume(
+                    DeleteVolume.newBuilder().setName(volume.getName()).setForce(true)));
+      }
+    }
   }
 
   private void restoreUnderLoad() {

@@ -89,8 +89,8 @@ class HuntTest {
    * delete a marked object, have a pre-op refused, wake a former leader, ambush a mount that is
    * starting, read hidden bytes of a first piece, hold a new epoch until a scrub, roll a disk back
    * to an earlier member id, lose a write after a chmod, leave all copies to settling, clear the
-   * lease of a mount that hears nothing, lose a frame of a call without a deadline, or kill a
-   * program in its fsync, and then its mount.
+   * lease of a mount that hears nothing, lose a frame of a call without a deadline, kill a program
+   * in its fsync and then its mount, or restore a backup from the middle of a clone.
    */
   @ParameterizedTest
   @ValueSource(
@@ -117,7 +117,8 @@ class HuntTest {
         1798728571630L,
         1798842813596L,
         1798842813730L,
-        1798856731258L
+        1798856731258L,
+        1798859526194L
       })
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {
