@@ -102,6 +102,11 @@ public final class Restoring {
       Identities.removeToken(state, token.getId());
     }
     for (VolumeRecord volume : catalogue.volumes()) {
+      if (volume.getState() == VolumeRecord.State.CREATING) {
+        // It may have been written since, and a creation that fails deletes its replicas.
+        VolumeOperations.forget(state, volume);
+        continue;
+      }
       maybeEndRevert(state, namespace, volume);
       // The clone may have been completed and written since, so only an operator may delete it.
       CloneRecords.maybeFail(

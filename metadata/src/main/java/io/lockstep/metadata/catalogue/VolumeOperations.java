@@ -275,6 +275,12 @@ public final class VolumeOperations {
       Catalogue.put(state, volume.toBuilder().setPurgeCursor(next).build());
       return Replies.failure(ErrorCode.BUSY, "inodes are left");
     }
+    forget(state, volume);
+    return Replies.OK;
+  }
+
+  /** Removes the records of a volume that has no inodes. */
+  static void forget(KvTransaction state, VolumeRecord volume) {
     for (long set : volume.getSetsList()) {
       state.delete(Keys.of(Tables.SET, set));
       Answers.deleteRange(state, Keys.of(Tables.DEAD, set), Keys.of(Tables.DEAD, set + 1));
@@ -283,7 +289,6 @@ public final class VolumeOperations {
     }
     state.delete(Keys.of(Tables.SNAPSHOTS, volume.getVolume()));
     state.delete(Keys.of(Tables.VOLUME, volume.getVolume()));
-    return Replies.OK;
   }
 
   /** The answer to a request that creates or changes this volume. */

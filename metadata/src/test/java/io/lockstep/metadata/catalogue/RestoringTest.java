@@ -3,6 +3,11 @@ package io.lockstep.metadata.catalogue;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.kv.MemoryKvStore;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.wire.message.VolumeRecord;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -27,5 +32,26 @@ class RestoringTest {
             "numbersIn(nowNs - takenNs) + 1",
             "numbersIn(nowNs - takenNs) + CLOCKS_SECONDS * PER_SECOND")
         .assertCaughtBy(() -> new RestoringTest().laterRestoreBeginsHigherWhicheverBackupItUses());
+  }
+
+  @Test
+  void volumeThatWasBeingCreatedCountsAsNewerThanTheBackup() {
+    KvTransaction state = new MemoryKvStore().begin();
+    VolumeRecord.Builder volume =
+        VolumeRecord.newBuilder().setVolume(7).setName("v").setState(VolumeRecord.State.CREATING);
+    VolumeOperations.addSet(state, volume, List.of());
+    Catalogue.put(state, volume.build());
+
+    new Restoring(minute(0), minute(1)).apply(state, new Namespace());
+
+    assertThat(new Catalogue(state).volumes()).isEmpty();
+    assertThat(new Catalogue(state).sets()).isEmpty();
+  }
+
+  @Test
+  void resumedCreationIsCaught() {
+    Patch.of(Restoring.class, "VolumeOperations.forget(state, volume);", "")
+        .assertCaughtBy(
+            () -> new RestoringTest().volumeThatWasBeingCreatedCountsAsNewerThanTheBackup());
   }
 }
