@@ -238,6 +238,8 @@ final class InvariantWatch {
       copies.onChangeArrived(copy(host, change.getSet(), change.getInode()));
     } else if (request.hasCreateSnapshot()) {
       copies.stop();
+    } else if (request.hasSettleObject() && request.getSettleObject().getFromInode() == 0) {
+      cluster.onSettling(request.getSettleObject().getInode());
     } else if (request.hasCloseSession()) {
       leases.onClosing(request.getSession());
     }

@@ -90,7 +90,8 @@ class HuntTest {
    * starting, read hidden bytes of a first piece, hold a new epoch until a scrub, roll a disk back
    * to an earlier member id, lose a write after a chmod, leave all copies to settling, clear the
    * lease of a mount that hears nothing, lose a frame of a call without a deadline, kill a program
-   * in its fsync and then its mount, or restore a backup from the middle of a clone.
+   * in its fsync and then its mount, restore a backup from the middle of a clone, or lose the
+   * post-op of a synced file.
    */
   @ParameterizedTest
   @ValueSource(
@@ -118,7 +119,8 @@ class HuntTest {
         1798842813596L,
         1798842813730L,
         1798856731258L,
-        1798859526194L
+        1798859526194L,
+        1798860297822L
       })
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {

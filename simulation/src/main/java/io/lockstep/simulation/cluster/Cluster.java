@@ -4,6 +4,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
+import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.simulation.world.Fibers;
 import io.lockstep.simulation.world.SimHost;
@@ -20,7 +21,9 @@ import io.lockstep.wire.message.LeaseRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.function.Consumer;
 
@@ -44,6 +47,7 @@ public final class Cluster implements AutoCloseable {
   private final PeerDirectory admin;
   private final PeerDirectory master;
   private final Variants variants;
+  private final Map<Long, Long> settlings = new HashMap<>();
   private boolean clearedLeases;
 
   /** With one master. */
@@ -126,6 +130,17 @@ public final class Cluster implements AutoCloseable {
   /** The size of tiny segments; 0 = files stay in one piece. */
   public long segmentBytes() {
     return variants.segmentBytes();
+  }
+
+  /** A member is told to settle this object (P1). */
+  public void onSettling(long object) {
+    long file = masters.read(state -> new Namespace().fileOf(state, object));
+    settlings.merge(file, 1L, Long::sum);
+  }
+
+  /** How often that has happened to the pieces of a file. */
+  public long settlings(long file) {
+    return settlings.getOrDefault(file, 0L);
   }
 
   /** Whether an operator has ever ended leases by force. */

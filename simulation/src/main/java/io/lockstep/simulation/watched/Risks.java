@@ -88,7 +88,7 @@ final class Risks {
 
   /** For the times of its writes, even synced ones: settling takes them from a member (I15). */
   BooleanSupplier ofTimes(MountNode writer, Node file) {
-    return either(ofBytes(writer, file), fromNow(() -> recoveries));
+    return either(ofBytes(writer, file), fromNow(() -> recoveries + cluster.settlings(file.inode)));
   }
 
   private BooleanSupplier fromNow(LongSupplier faults) {
