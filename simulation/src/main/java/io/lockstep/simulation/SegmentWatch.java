@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.wire.message.Attributes;
@@ -14,7 +15,7 @@ import java.util.function.BiConsumer;
  */
 final class SegmentWatch {
   /** The token of a segment's last report, and what backups saw of its file then. */
-  private record Seen(TokenMessage token, long reign, long changes) {}
+  private record Seen(TokenMessage token, long reign, long restore, long changes) {}
 
   private final Cluster cluster;
   private final BiConsumer<String, String> violated;
@@ -39,11 +40,18 @@ final class SegmentWatch {
       violated.accept(
           "inode " + file.getInode(), "P26 has the token of its segment " + segment.getInode());
     }
+    // A restored log may repeat the reign, and counts the changes from its backup on.
+    long restore = cluster.masters().read(state -> new StampTable(state).restoredNumber());
     Seen now =
-        new Seen(segment.getSizeToken(), cluster.masters().reign(), file.getLayout().getChanges());
+        new Seen(
+            segment.getSizeToken(),
+            cluster.masters().reign(),
+            restore,
+            file.getLayout().getChanges());
     Seen before = bySegment.put(segment.getInode(), now);
     if (before != null
         && before.reign == now.reign
+        && before.restore == now.restore
         && before.changes == now.changes
         && !before.token.equals(now.token)) {
       violated.accept(
