@@ -90,8 +90,8 @@ class HuntTest {
    * starting, read hidden bytes of a first piece, hold a new epoch until a scrub, roll a disk back
    * to an earlier member id, lose a write after a chmod, leave all copies to settling, clear the
    * lease of a mount that hears nothing, lose a frame of a call without a deadline, kill a program
-   * in its fsync and then its mount, restore a backup from the middle of a clone, or lose the
-   * post-op of a synced file.
+   * in its fsync and then its mount, restore a backup from the middle of a clone, lose the post-op
+   * of a synced file, or repeat a reign after a restore.
    */
   @ParameterizedTest
   @ValueSource(
@@ -120,7 +120,8 @@ class HuntTest {
         1798842813730L,
         1798856731258L,
         1798859526194L,
-        1798860297822L
+        1798860297822L,
+        1798860516323L
       })
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {
@@ -162,6 +163,12 @@ class HuntTest {
     seed.run();
     Patch.of("io.lockstep.storage.server.objects.OwnReads", "return SELF;", "return null;")
         .assertCaughtBy(seed::run);
+  }
+
+  @Test
+  @Tag("soak")
+  void halfSettledCopyKeepsItsLength() {
+    assertThat(run(1798860516169L).problems()).isEmpty();
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.message.Reply;
@@ -23,6 +24,32 @@ class BrokenSettlingTest {
   @Test
   void growingBeforeTheBytesArriveIsCaught() {
     assertThat(afterLosingTheSource(GROWS_AT_ONCE)).isEqualTo("old...");
+  }
+
+  @Test
+  void copyShrinksOnlyAfterItsBytesHaveArrived() {
+    shrinksLast();
+    Patch.of(
+            "io.lockstep.storage.server.repair.RepairBegin",
+            "if (shrinksLast(agent))",
+            "if (false)")
+        .assertCaughtBy(BrokenSettlingTest::shrinksLast);
+  }
+
+  private static void shrinksLast() {
+    Delays delays = new Delays();
+    try (SizeCase it = cluster(HealRules.DEFAULT, delays)) {
+      it.first.run(file -> file.append("old").fsync());
+      // The truncation then brings a new mark, which makes its member the source.
+      it.pass(8);
+      Delays.Delay copies = dieInNext(it, delays, file -> file.truncate(2));
+      assertThat(sizeOnLastMember(it)).isEqualTo(3);
+      delays.end(copies, it);
+      assertThat(sizeOnLastMember(it)).isEqualTo(2);
+      it.cluster.storages().get(0).kill(false);
+      it.cluster.storages().get(1).kill(false);
+      assertThat(it.second.content()).isEqualTo("ol");
+    }
   }
 
   @Test
@@ -124,6 +151,10 @@ class BrokenSettlingTest {
   /** Returns the requests for bytes that settling has made, which are held back. */
   private static Delays.Delay dieIn(SizeCase it, Delays delays, SizeCase.Steps change) {
     it.first.run(file -> file.append("old").fsync());
+    return dieInNext(it, delays, change);
+  }
+
+  private static Delays.Delay dieInNext(SizeCase it, Delays delays, SizeCase.Steps change) {
     String source = it.cluster.storages().get(0).address();
     Delays.Delay lost =
         delays.delay(

@@ -36,6 +36,7 @@ public final class RepairState {
   private @Nullable Basis basis;
   private long position;
   private long finalSize;
+  private long sizeMax = Long.MAX_VALUE;
   private long stamp;
   private boolean stamped;
 
@@ -73,6 +74,7 @@ public final class RepairState {
   void begin(Repair owner) {
     notes = notes.withOwner(owner);
     finalSize = 0;
+    sizeMax = Long.MAX_VALUE;
     stamped = false;
   }
 
@@ -119,6 +121,15 @@ public final class RepairState {
 
   public void setFinalSize(long size) {
     finalSize = size;
+  }
+
+  /** The length to which the copy is cut once it has the bytes of its source (P1). */
+  public long sizeMax() {
+    return sizeMax;
+  }
+
+  public void setSizeMax(long size) {
+    sizeMax = size;
   }
 
   /** The copy equals its source before this offset. */

@@ -45,6 +45,9 @@ final class RepairSync extends RepairOperation {
   @Override
   boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
     growTo(Long.MAX_VALUE);
+    if (object().sizeBytes() > object().repair().sizeMax()) {
+      object().truncate(object().repair().sizeMax());
+    }
     if (agent.reserves() && tryReserveMore(agent)) {
       agent.resume(this);
       return false;
