@@ -91,7 +91,7 @@ class HuntTest {
    * to an earlier member id, lose a write after a chmod, leave all copies to settling, clear the
    * lease of a mount that hears nothing, lose a frame of a call without a deadline, kill a program
    * in its fsync and then its mount, restore a backup from the middle of a clone, lose the post-op
-   * of a synced file, or repeat a reign after a restore.
+   * of a synced file, repeat a reign after a restore, or append between two steps of an fallocate.
    */
   @ParameterizedTest
   @ValueSource(
@@ -121,7 +121,8 @@ class HuntTest {
         1798856731258L,
         1798859526194L,
         1798860297822L,
-        1798860516323L
+        1798860516323L,
+        1798861659467L
       })
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {

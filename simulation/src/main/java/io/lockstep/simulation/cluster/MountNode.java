@@ -85,6 +85,11 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     }
   }
 
+  /** See {@link Cluster#segmentBytes}. */
+  public long segmentBytes() {
+    return variants.segmentBytes();
+  }
+
   public Lapses lapses() {
     return lapses;
   }

@@ -6,6 +6,7 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.simulation.check.FileModel;
 import io.lockstep.simulation.check.FileModel.Kind;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -48,6 +49,20 @@ record Edit(Kind kind, int offset, int length, byte value, boolean sync) {
       Arrays.fill(after, Math.min(start, size), Math.min(end, size), isWrite() ? value : 0);
     }
     return after;
+  }
+
+  /** An fallocate goes piece by piece, so {@code other} may come between two of its steps. */
+  List<byte[]> interruptedBy(Edit other, byte[] before, int pieceBytes) {
+    List<byte[]> results = new ArrayList<>();
+    if (pieceBytes == 0 || isWrite() || kind == Kind.TRUNCATE) {
+      return results;
+    }
+    for (int done = pieceBytes - offset % pieceBytes; done < length; done += pieceBytes) {
+      Edit first = new Edit(kind, offset, done, value, sync);
+      Edit rest = new Edit(kind, offset + done, length - done, value, sync);
+      results.add(rest.applyTo(other.applyTo(first.applyTo(before))));
+    }
+    return results;
   }
 
   boolean isWrite() {

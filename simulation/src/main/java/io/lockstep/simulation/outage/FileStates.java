@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
-import java.util.function.UnaryOperator;
 
 /**
  * The exact model of a file that one program changes, until another mount changes it or takes its
@@ -25,13 +24,24 @@ final class FileStates {
   private int returned;
   private int sent;
   private long sentNs;
-  private UnaryOperator<byte[]> underWay = UnaryOperator.identity();
+  private Optional<Edit> underWay = Optional.empty();
   private Optional<Contest> contest = Optional.empty();
   private Optional<byte[]> seenByIntruder = Optional.empty();
   private boolean failed;
 
   /** The two calls that may take effect in either order, and the index of the state before them. */
-  private record Contest(int before, UnaryOperator<byte[]> own, Optional<Edit> foreign) {}
+  private record Contest(int before, Optional<Edit> own, Optional<Edit> foreign) {
+    List<byte[]> results(byte[] bytes, int pieceBytes) {
+      List<byte[]> results = new ArrayList<>();
+      results.add(apply(foreign, apply(own, bytes)));
+      if (own.isPresent() && foreign.isPresent()) {
+        results.addAll(own.get().interruptedBy(foreign.get(), bytes, pieceBytes));
+        results.addAll(foreign.get().interruptedBy(own.get(), bytes, pieceBytes));
+      }
+      results.add(apply(own, apply(foreign, bytes)));
+      return results;
+    }
+  }
 
   FileStates(String name, MountNode owner, long inode) {
     this.name = name + " (inode " + inode + ")";
@@ -42,14 +52,14 @@ final class FileStates {
   Edit begin(Random chance, boolean plain) {
     byte[] before = states.get(returned);
     Edit edit = Edit.any(chance, before.length, 1 + returned % 100, plain);
-    underWay = edit::applyTo;
+    underWay = Optional.of(edit);
     states.add(edit.applyTo(before));
     return edit;
   }
 
   void onReturned() {
     returned++;
-    underWay = UnaryOperator.identity();
+    underWay = Optional.empty();
   }
 
   /** The members have all changes that have returned. */
@@ -112,6 +122,10 @@ final class FileStates {
     };
   }
 
+  private static byte[] apply(Optional<Edit> change, byte[] before) {
+    return change.map(edit -> edit.applyTo(before)).orElse(before);
+  }
+
   private List<byte[]> from(int first) {
     return states.subList(first, states.size());
   }
@@ -121,15 +135,13 @@ final class FileStates {
     seenByIntruder.ifPresent(
         seen ->
             Edit.requireMixOf(
-                List.of(seen, last.own.apply(seen)),
+                List.of(seen, apply(last.own, seen)),
                 found,
                 "late bytes in " + name + " have come after a foreign change or lock"));
-    UnaryOperator<byte[]> foreign =
-        bytes -> last.foreign.map(edit -> edit.applyTo(bytes)).orElse(bytes);
-    byte[] before = states.get(last.before);
+
     if (!failed) {
       Edit.requireOneOf(
-          List.of(foreign.apply(last.own.apply(before)), last.own.apply(foreign.apply(before))),
+          last.results(states.get(last.before), Math.toIntExact(owner.segmentBytes())),
           found,
           name + " is wrong, though no call has failed");
     } else if (!hasForeignChange()) {
