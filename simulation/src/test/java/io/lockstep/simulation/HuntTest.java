@@ -173,6 +173,11 @@ class HuntTest {
   }
 
   @Test
+  void latePostOpHidesNoLossOfClosedFiles() {
+    assertThat(run(1798861660644L).problems()).isEmpty();
+  }
+
+  @Test
   void seedReplaysAlsoBesideItself() {
     for (long seed : LAST_SEED > 0 ? List.of(6L, 14L) : List.of(6L)) {
       CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));

@@ -654,6 +654,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             file.onConfigChanged(config);
           }
         });
+    engine.writtenSoFar.onConfigChanged(config);
     segments.reopenings = engine.members.configs().reopenings();
     sweepKeptLeases();
   }

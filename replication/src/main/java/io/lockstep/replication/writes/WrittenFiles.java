@@ -2,6 +2,7 @@ package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.SetConfig;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.session.UncancelledWork;
@@ -13,7 +14,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
@@ -38,8 +38,6 @@ public final class WrittenFiles {
   /** For each file whose replicas have failed a sync: how many writes that has concerned. */
   private final Map<FileWrites, Long> failed = new HashMap<>();
 
-  private final AtomicLong ownLosses = new AtomicLong();
-
   public WrittenFiles(MountSession session) {
     this.session = session;
     this.syncs = new UncancelledWork(session);
@@ -56,6 +54,17 @@ public final class WrittenFiles {
       remove(file);
     } else if (forgotten.add(file) && forgotten.size() % FORGOTTEN_BATCH == 0) {
       List.copyOf(forgotten).forEach(each -> sync(each, code -> {}));
+    }
+  }
+
+  /** Counts what a reopening may have taken, before a late post-op calls it synced (P3). */
+  public void onConfigChanged(SetConfig config) {
+    for (FileWrites file : forgotten) {
+      DurableWrites durable = file.cycles().durable();
+      if (file.lease().file().set() == config.set() && durable.onOpenedAnew(config.lossEpoch())) {
+        session.counters().add(Counters.Phase.LOSSES);
+        durable.publish();
+      }
     }
   }
 
@@ -80,7 +89,7 @@ public final class WrittenFiles {
     for (int from = 0; from < due.size(); from += SYNCS_AT_ONCE) {
       syncTogether(due.subList(from, Math.min(due.size(), from + SYNCS_AT_ONCE)));
     }
-    return ownLosses.get() + session.counters().count(Counters.Phase.LOSSES);
+    return session.counters().count(Counters.Phase.LOSSES);
   }
 
   /** The buffer first: bytes leave it only when they count as unsynced or lost. */
@@ -116,7 +125,6 @@ public final class WrittenFiles {
 
   private void sync(FileWrites file, Consumer<ErrorCode> then) {
 
-    long epoch = file.unsyncedEpoch();
     if (!isDue(file)) {
       maybeRemove(file);
       then.accept(ErrorCode.OK);
@@ -128,8 +136,8 @@ public final class WrittenFiles {
         code -> {
           // Damage counts as one loss. Otherwise one bad file would fail every later sync.
           boolean damaged = code == ErrorCode.IO_ERROR || code == ErrorCode.CORRUPT;
-          if ((damaged && tryNoteFailure(file)) || (code.isOk() && hasMissedLoss(file, epoch))) {
-            ownLosses.incrementAndGet();
+          if (damaged && tryNoteFailure(file)) {
+            session.counters().add(Counters.Phase.LOSSES);
           }
           if (damaged || code.isOk()) {
             maybeRemove(file);
@@ -142,12 +150,6 @@ public final class WrittenFiles {
   private boolean tryNoteFailure(FileWrites file) {
     Long writes = file.cycles().durable().done();
     return !files.contains(file) || !writes.equals(failed.put(file, writes));
-  }
-
-  /** A forgotten file hears of no reopening (P3). */
-  private boolean hasMissedLoss(FileWrites file, long epoch) {
-    return forgotten.contains(file)
-        && epoch < file.shared().transactions().config(file.lease().file().set()).lossEpoch();
   }
 
   private void maybeRemove(FileWrites file) {

@@ -94,7 +94,7 @@ class MountSyncTest {
       c.mount.host().pause(12_000_000_000L);
       c.passMs(45_000);
       c.startAll();
-      assertThat(c.mount.losses()).isZero();
+      assertThat(c.mount.losses()).isOne();
       assertThat(c.syncRoot()).isEqualTo(ErrorCode.IO_ERROR);
       assertThat(c.syncRoot()).isEqualTo(ErrorCode.OK);
     }
@@ -117,6 +117,12 @@ class MountSyncTest {
             "hasUnsent(file) || file.unsyncedEpoch() != 0",
             "hasUnsent(file)")
         .assertCaughtBy(() -> new MountSyncTest().closedFileSurvivesAPowerCut());
+  }
+
+  @Test
+  void forgottenFileThatMissesAReopeningIsCaught() {
+    Patch.of("io.lockstep.replication.writes.WrittenFiles", "config.lossEpoch()", "0")
+        .assertCaughtBy(() -> new MountSyncTest().lossOfAForgottenFileIsReportedOnce());
   }
 
   @Test
