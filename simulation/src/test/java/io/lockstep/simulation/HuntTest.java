@@ -91,7 +91,8 @@ class HuntTest {
    * to an earlier member id, lose a write after a chmod, leave all copies to settling, clear the
    * lease of a mount that hears nothing, lose a frame of a call without a deadline, kill a program
    * in its fsync and then its mount, restore a backup from the middle of a clone, lose the post-op
-   * of a synced file, repeat a reign after a restore, or append between two steps of an fallocate.
+   * of a synced file, repeat a reign after a restore, append between two steps of an fallocate, or
+   * fail the reads after a failed sync.
    */
   @ParameterizedTest
   @ValueSource(
@@ -122,7 +123,8 @@ class HuntTest {
         1798859526194L,
         1798860297822L,
         1798860516323L,
-        1798861659467L
+        1798861659467L,
+        1798863592698L
       })
   @Tag("soak")
   void seedsThatHaveMisledACheckerPass(long seed) {

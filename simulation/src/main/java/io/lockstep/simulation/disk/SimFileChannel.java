@@ -1,5 +1,6 @@
 package io.lockstep.simulation.disk;
 
+import io.lockstep.core.Range;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
@@ -7,6 +8,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.WritableByteChannel;
+import java.util.List;
 
 /**
  * An open file, or an open directory ({@code file} is null). Confined to the thread of the
@@ -93,7 +95,13 @@ final class SimFileChannel extends FileChannel {
 
   @Override
   public int read(ByteBuffer target, long at) throws IOException {
-    system.disk().beforeRead(path);
+    try {
+      system.disk().beforeRead(path);
+    } catch (IOException e) {
+      // Only a read that reaches the disk can fail, so these pages have left the memory.
+      file.dropCleanPages(List.of(new Range(at, at + target.remaining())));
+      throw e;
+    }
     return file.read(target, at);
   }
 

@@ -67,6 +67,8 @@ final class Rewriting {
       long dataFrom = -1;
       for (long at = part.offset(); at < part.end(); at += BLOCK) {
         if (!tryRead(open, block.clear().limit(BLOCK), at)) {
+          // The length that it has given the file may still need a sync.
+          backing.onChanged();
           continue;
         }
         boolean zero = block.flip().equals(ZEROS.slice(0, block.limit()));
