@@ -180,6 +180,14 @@ class HuntTest {
   }
 
   @Test
+  void mountThatReturnsJustInTimeIsNotDismissed() {
+    Runnable seed = () -> assertThat(run(1798863593624L).problems()).isEmpty();
+    seed.run();
+    Patch.of("io.lockstep.metadata.server.sessions.Sessions", "> lifeNs / 2", "> lifeNs")
+        .assertCaughtBy(seed::run);
+  }
+
+  @Test
   void seedReplaysAlsoBesideItself() {
     for (long seed : LAST_SEED > 0 ? List.of(6L, 14L) : List.of(6L)) {
       CompletableFuture<Simulation.Result> beside = CompletableFuture.supplyAsync(() -> run(seed));

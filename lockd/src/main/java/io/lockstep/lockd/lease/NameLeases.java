@@ -523,8 +523,8 @@ public final class NameLeases {
 
   /**
    * Recalls the leases of this session (0 = of all) that were granted at least {@code ageNs} ago.
-   * No data is lost by it. A holder that does not release its lease in time loses its session, as
-   * after any recall.
+   * No data is lost by it. A holder that does not release its lease within the life of a lease
+   * loses its session, as after any recall.
    *
    * @param cleared receives the rows of the recalled leases, as they were before
    */

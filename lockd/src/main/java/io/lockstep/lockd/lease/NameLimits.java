@@ -28,10 +28,8 @@ public record NameLimits(
 
   /** The production limits, derived from these times. */
   public static NameLimits of(Times times) {
-    // A mount that returns just in time to renew its session must still hear a repeated recall.
-    long recallLimitNs = times.leaseLifeNs() + ms(2_000);
     return new NameLimits(
-        times.graceNs(), ms(50), ms(100), ms(1_000), recallLimitNs, 400_000, 16_384, 65_536);
+        times.graceNs(), ms(50), ms(100), ms(1_000), times.leaseLifeNs(), 400_000, 16_384, 65_536);
   }
 
   private static long ms(long count) {

@@ -3,7 +3,6 @@ package io.lockstep.lockd.lease;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Times;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.ChangedEntries;
 import java.util.ArrayList;
@@ -308,19 +307,5 @@ class NameLeasesTest {
     changeEntries();
     changeEntries();
     return leases.onKept(B, D, 7, 2, nowNs);
-  }
-
-  @Test
-  void holderThatReturnsAtTheEndOfItsLifeHearsARecallBeforeItIsDismissed() {
-    NameLeases production = new NameLeases(NameLimits.of(Times.DEFAULT));
-    production.onStarted(List.of(), 0);
-    production.tryGrant(B, 10, 1, 0);
-    production.onChange(1, A, List.of(10L), 60_000 * MS, 0);
-    List<LeaseEffect> heard = List.of();
-    for (long timeNs = 0; heard.isEmpty() && timeNs < 60_000 * MS; timeNs += 50 * MS) {
-      List<LeaseEffect> sent = production.onTick(timeNs);
-      heard = timeNs > Times.DEFAULT.graceNs() ? sent : List.of();
-    }
-    assertThat(heard).containsExactly(new LeaseEffect.RecallNames(B, 10, 1));
   }
 }

@@ -269,6 +269,9 @@ public final class Sessions {
         if (stalled || (alone && session.tenure != 0)) {
           session.renewedNs = nowNs;
           session.heardSinceNs = null;
+        } else if (nowNs - session.renewedNs > lifeNs / 2) {
+          // Its mount hears no recall either. If it stays away, it expires without a dismissal.
+          session.heardSinceNs = null;
         }
       }
       lastCheckNs = nowNs;
