@@ -281,6 +281,11 @@ final class WriteBehind {
     boolean known =
         before != null && update.check().isOk() && names.cache().covering(inode) == directory;
     ApplyChanges.Change.Builder change = change().setSetAttributes(asked);
+    if (after.getType() == FileType.REGULAR) {
+      // The master takes a later ctime for that of a later write.
+      change.setWallTimeNs(
+          ChangeTimes.after(Convert.nanos(after.getCtime()), change.getWallTimeNs()));
+    }
     ChangeQueue.Queued queued = tryAdd(ticket, pending, known, List.of(directory), change);
     if (queued == null) {
       return null;

@@ -1,13 +1,16 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.metadata.catalogue.Delegations.Account;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.metadata.namespace.Touched;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
@@ -22,6 +25,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.posix.ChangeTimes;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -201,7 +205,7 @@ final class DelegationOperations {
     }
     Stamp stamp =
         new Stamp(
-            change.getWallTimeNs(),
+            timeOf(state, change, operation.getWallTimeNs()),
             Delegations.setOf(change, operation.getSet()),
             change.getInode(),
             operation.getWallTimeNs());
@@ -212,6 +216,21 @@ final class DelegationOperations {
       Delegations.giveBack(state, session, touched.removed(), Long.MAX_VALUE);
     }
     return code;
+  }
+
+  /** The report of a later write may overtake a queued chmod, which then leaves the ctime (P27). */
+  private long timeOf(KvReader state, ApplyChanges.Change change, long loggedNs) {
+    Attributes file =
+        change.hasSetAttributes() && StoredLevel.of(state) >= FeatureLevel.FOURTH
+            ? namespace.attributes(state, change.getSetAttributes().getInode())
+            : null;
+    if (file == null || file.getType() != FileType.REGULAR) {
+      return change.getWallTimeNs();
+    }
+    long ctimeNs = Convert.nanos(file.getCtime());
+    return ChangeTimes.isInFuture(ctimeNs, loggedNs)
+        ? change.getWallTimeNs()
+        : Math.max(change.getWallTimeNs(), ctimeNs);
   }
 
   private static boolean holdsAll(KvReader state, long session, Touched touched) {
