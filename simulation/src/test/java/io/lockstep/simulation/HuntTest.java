@@ -18,6 +18,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(1_800)
@@ -160,12 +162,40 @@ class HuntTest {
     assertThat(run(1798856730193L).problems()).isEmpty();
   }
 
-  @Test
-  void restartedMemberRefusesItselfAsASource() {
-    Runnable seed = () -> assertThat(run(1798858325713L).problems()).isEmpty();
-    seed.run();
-    Patch.of("io.lockstep.storage.server.objects.OwnReads", "return SELF;", "return null;")
-        .assertCaughtBy(seed::run);
+  static Stream<Arguments> mendedSeeds() {
+    return Stream.of(
+        mended(
+            "a restarted member refuses itself as a source",
+            1798858325713L,
+            Patch.of(
+                "io.lockstep.storage.server.objects.OwnReads", "return SELF;", "return null;")),
+        mended(
+            "a mount that returns just in time is not dismissed",
+            1798863593624L,
+            Patch.of("io.lockstep.metadata.server.sessions.Sessions", "> lifeNs / 2", "> lifeNs")),
+        mended(
+            "work survives a report to a new lockd that has ended the session",
+            1798863593938L,
+            Patch.of(
+                "io.lockstep.lockd.server.LeaseService", "!table.isOpen(session)", "session == 0")),
+        mended(
+            "a queued chmod leaves the ctime of a later write",
+            1798865634055L,
+            Patch.of(
+                "io.lockstep.metadata.catalogue.DelegationOperations",
+                "Math.max(change.",
+                "Math.min(change.")));
+  }
+
+  private static Arguments mended(String behaviour, long seed, Patch bug) {
+    return Arguments.argumentSet(behaviour, seed, bug);
+  }
+
+  @ParameterizedTest
+  @MethodSource("mendedSeeds")
+  void seedFailsOnlyWithItsBug(long seed, Patch bug) {
+    assertThat(run(seed).problems()).isEmpty();
+    bug.assertCaughtBy(() -> assertThat(run(seed).problems()).isEmpty());
   }
 
   @Test
@@ -177,14 +207,6 @@ class HuntTest {
   @Test
   void latePostOpHidesNoLossOfClosedFiles() {
     assertThat(run(1798861660644L).problems()).isEmpty();
-  }
-
-  @Test
-  void mountThatReturnsJustInTimeIsNotDismissed() {
-    Runnable seed = () -> assertThat(run(1798863593624L).problems()).isEmpty();
-    seed.run();
-    Patch.of("io.lockstep.metadata.server.sessions.Sessions", "> lifeNs / 2", "> lifeNs")
-        .assertCaughtBy(seed::run);
   }
 
   @Test

@@ -171,6 +171,12 @@ final class LeaseService {
       responder.fail(ErrorCode.CONFLICT, "this is lockd of term " + term);
       return;
     }
+    if (!table.isOpen(
+        session)) { // A refusal would say that the leases have ended before their session (P33).
+
+      responder.fail(ErrorCode.SESSION_ENDED, "session " + session + " is not open");
+      return;
+    }
     List<ReclaimedLease> items = new ArrayList<>();
     for (ReclaimLeases.Item it : request.getLeasesList()) {
       if (!isMode(it.getMode()) || it.getInode() == 0) {
