@@ -184,7 +184,14 @@ class HuntTest {
             Patch.of(
                 "io.lockstep.metadata.catalogue.DelegationOperations",
                 "Math.max(change.",
-                "Math.min(change.")));
+                "Math.min(change.")),
+        mended(
+            "a shrink waits for the size of a segment whose lease is ending",
+            1798868935616L,
+            Patch.of(
+                "io.lockstep.replication.segments.WrittenSegments",
+                "link.needsReport()",
+                "link.owned")));
   }
 
   private static Arguments mended(String behaviour, long seed, Patch bug) {

@@ -91,7 +91,7 @@ final class WrittenSegments {
   /** Reports those that begin at this offset or behind it. */
   void report(long offset, Consumer<ErrorCode> then) {
     forAll(
-        link -> link.owned && link.label.getOffset() >= offset,
+        link -> link.needsReport() && link.label.getOffset() >= offset,
         (segment, done) ->
             segment.tellMaster(told -> done.accept(told ? ErrorCode.OK : ErrorCode.IO_ERROR)),
         then);
@@ -154,6 +154,11 @@ final class WrittenSegments {
 
     long grownBytes() {
       return owned ? segment.buffer().allocated() - grantedBytes : 0;
+    }
+
+    /** A lease that is ending reports by itself, but the next layout could overtake that report. */
+    boolean needsReport() {
+      return owned || segment.buffer().untold() != null;
     }
 
     boolean needsSync(boolean times) {
