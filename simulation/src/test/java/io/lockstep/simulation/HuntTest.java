@@ -191,7 +191,14 @@ class HuntTest {
             Patch.of(
                 "io.lockstep.replication.segments.WrittenSegments",
                 "link.needsReport()",
-                "link.owned")));
+                "link.owned")),
+        mended(
+            "a repeated open gets no session that is ending",
+            1798870141901L,
+            Patch.of(
+                "io.lockstep.metadata.server.MetadataServer",
+                "sessions.isEnding(reply.getSession().getSession())",
+                "false")));
   }
 
   private static Arguments mended(String behaviour, long seed, Patch bug) {

@@ -485,7 +485,12 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
                     .clearGrants()
                     .addAllGrants(mounting(peer))),
         reply -> {
-          if (Replies.isOk(reply)) {
+          if (!Replies.isOk(reply)) {
+            responder.reply(reply);
+          } else if (sessions.isEnding(reply.getSession().getSession())) {
+            // A repeated open has found the session of its first try, too late to renew it (P5).
+            responder.fail(ErrorCode.BUSY, "the session of an earlier try is about to end");
+          } else {
             SessionReply.Builder session =
                 reply.getSession().toBuilder().setCluster(cluster()).setLevel(raft.level());
             session.setGrowth(Growth.terms(lasting.context(), session.getVolume()));
@@ -493,8 +498,6 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             afterReplacing(
                 reply.getSession(),
                 () -> responder.reply(reply.toBuilder().setSession(session).build()));
-          } else {
-            responder.reply(reply);
           }
         });
   }

@@ -183,6 +183,14 @@ public final class Sessions {
     }
   }
 
+  /** Whether the end of this session is logged, or on its way to the log. */
+  public boolean isEnding(long id) {
+    synchronized (lock) {
+      Session session = sessions.get(id);
+      return session == null || session.ending;
+    }
+  }
+
   Collection<Long> ids() {
     synchronized (lock) {
       return List.copyOf(sessions.keySet());
