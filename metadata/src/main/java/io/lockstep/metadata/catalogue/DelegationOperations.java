@@ -205,7 +205,7 @@ final class DelegationOperations {
     }
     Stamp stamp =
         new Stamp(
-            timeOf(state, change, operation.getWallTimeNs()),
+            timeOf(state, operation, change),
             Delegations.setOf(change, operation.getSet()),
             change.getInode(),
             operation.getWallTimeNs());
@@ -218,8 +218,11 @@ final class DelegationOperations {
     return code;
   }
 
-  /** The report of a later write may overtake a queued chmod, which then leaves the ctime (P27). */
-  private long timeOf(KvReader state, ApplyChanges.Change change, long loggedNs) {
+  /**
+   * The report of a later write may overtake a queued chmod, which then leaves the ctime (P27). An
+   * heir's chmod must move it, because other mounts may have seen it with the former mode.
+   */
+  private long timeOf(KvReader state, LogOperation operation, ApplyChanges.Change change) {
     Attributes file =
         change.hasSetAttributes() && StoredLevel.of(state) >= FeatureLevel.FOURTH
             ? namespace.attributes(state, change.getSetAttributes().getInode())
@@ -228,7 +231,8 @@ final class DelegationOperations {
       return change.getWallTimeNs();
     }
     long ctimeNs = Convert.nanos(file.getCtime());
-    return ChangeTimes.isInFuture(ctimeNs, loggedNs)
+    boolean ofHeir = new Catalogue(state).session(operation.getSession()).getLate();
+    return ofHeir || ChangeTimes.isInFuture(ctimeNs, operation.getWallTimeNs())
         ? change.getWallTimeNs()
         : Math.max(change.getWallTimeNs(), ctimeNs);
   }

@@ -6,9 +6,11 @@ import static io.lockstep.wire.message.LockAction.UNLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.simulation.world.SimHost;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ClearLeases;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Delegate;
@@ -337,6 +339,25 @@ final class ReturnScenes extends ReturnStage {
     assertThat(exists(other, "link")).isTrue();
     assertThat(succeeds(mkdir(away, "next"))).as("the call that hears of the loss").isFalse();
     getDelegation();
+  }
+
+  void chmodCameAfterAWrite() {
+    long handle = open(away, "a");
+    run(away, () -> away.vfs().files().release(handle));
+    getDelegation();
+    long inode = end(begin(away, () -> away.vfs().lookup(root, name("a")))).getInode();
+    cut();
+    run(away, () -> away.vfs().setAttributes(ROOT, inode, new AttributeChange().mode(0600)));
+    expire();
+    long theirs = open(other, "a");
+    run(other, () -> Applications.write(other, theirs, "newer"));
+    pass(2);
+    Attributes before = end(begin(other, () -> other.vfs().attributes(inode)));
+    mend();
+
+    Attributes after = end(begin(other, () -> other.vfs().attributes(inode)));
+    assertThat(after.getMode()).isEqualTo(0600).isNotEqualTo(before.getMode());
+    assertThat(after.getCtime()).isNotEqualTo(before.getCtime());
   }
 
   void removedFileWasWritten() {

@@ -30,6 +30,7 @@ class ReturnTest {
     RESTORED(ReturnScenes::masterWasRestored),
     LOST_ANSWERS(ReturnScenes::answersWereLost),
     REPLACED(ReturnScenes::removedNameWasReplaced),
+    CHMOD(ReturnScenes::chmodCameAfterAWrite),
     WRITTEN(ReturnScenes::removedFileWasWritten),
     OPENED(ReturnScenes::removedFileWasOpenedToWrite),
     OPENING(ReturnScenes::removalCameInsideAnOpen),
@@ -109,6 +110,7 @@ class ReturnTest {
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "&& !found", "&& false"),
     DELEGATES_TO_THE_LATE(
         Scene.REPLACED, "metadata.catalogue.DelegationOperations", "if (late ||", "if ("),
+    HIDES_A_LATE_CHMOD(Scene.CHMOD, "metadata.catalogue.DelegationOperations", "ofHeir ||", ""),
     OVERLOOKS_AN_OPEN(
         Scene.OPENED, "metadata.server.names.Queries", "-> noteAndOpen(work)", "-> open(work)"),
     OPENS_A_REMOVED_FILE(
