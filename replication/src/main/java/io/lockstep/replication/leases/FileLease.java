@@ -76,6 +76,9 @@ public final class FileLease implements LeaseChannel.Holder {
 
   private final List<Runnable> afterRelease = new ArrayList<>();
 
+  /** The lease that those wait for. The release of an earlier one may be answered meanwhile. */
+  private long awaitedRelease;
+
   /**
    * @param leaseBase the ids of its leases are above this one
    */
@@ -429,12 +432,15 @@ public final class FileLease implements LeaseChannel.Holder {
   public void onReleased(long atLockd) {
     long lease = suspension.fromLockd(atLockd);
     turns.onReleased();
-    if (endsOwnership(lease)) {
+    boolean ends = endsOwnership(lease);
+    if (ends) {
       user.onReleased();
     }
     event(() -> lock.onReleased(lease));
-    afterRelease.forEach(Runnable::run);
-    afterRelease.clear();
+    if (ends || lease == awaitedRelease) {
+      afterRelease.forEach(Runnable::run);
+      afterRelease.clear();
+    }
   }
 
   /**
@@ -521,6 +527,7 @@ public final class FileLease implements LeaseChannel.Holder {
     if (lock.held() == null) {
       then.run();
     } else {
+      awaitedRelease = lock.heldLease();
       afterRelease.add(then);
       letGo();
     }

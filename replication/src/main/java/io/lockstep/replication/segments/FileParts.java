@@ -110,6 +110,10 @@ record FileParts(
 
   @Override
   public boolean tryForget() {
+    if (written.any(segment -> !segment.lease().isIdle())) {
+      // Its write has given up, but it may get the lease. A later write must find that on record.
+      return false;
+    }
     written.forget();
     return true;
   }

@@ -6,10 +6,12 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Range;
 import io.lockstep.core.Times;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.namespace.SnapshotDiff;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.ClearLeases;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.FindSegments;
@@ -23,6 +25,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
@@ -236,6 +239,87 @@ class SegmentRacesTest {
   private void fsyncCoversTheWritesOfAnotherMount() {
     it.second.run(file -> file.fsync());
     writeAcross();
+    syncOverwriteOnTheOtherMount();
+  }
+
+  @Test
+  void leaseThatCameAfterItsWriteHadGivenUpEndsBeforeThatOfTheFile() {
+    writeUnderALateLease();
+    Patch.of("io.lockstep.replication.segments.FileParts", "!segment.lease().isIdle()", "false")
+        .assertCaughtBy(() -> new SegmentRacesTest().writeUnderALateLease());
+  }
+
+  private void writeUnderALateLease() {
+    for (int seed = 1; seed <= 3; seed++) {
+      run(
+          seed,
+          Variants.production(),
+          () -> {
+            it.second.run(file -> file.fsync());
+            writeAcross();
+            it.hold(request -> request.getAcquireLease().getSegment());
+            it.first.start(file -> file.write(SEGMENT, "x"));
+            assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+            it.first.run(SizeCase.Program::close);
+            it.pass(9);
+            it.holdNoMore();
+            it.deliver();
+            syncOverwriteOnTheOtherMount();
+          });
+    }
+  }
+
+  @Test
+  void lateAnswerToAFormerReleaseLetsNoFileGoBeforeItsSegment() {
+    answerAFormerReleaseLate();
+    Patch.of("io.lockstep.replication.leases.FileLease", "lease == awaitedRelease", "true")
+        .assertCaughtBy(() -> new SegmentRacesTest().answerAFormerReleaseLate());
+  }
+
+  private void answerAFormerReleaseLate() {
+    run(
+        1,
+        Variants.production(),
+        () -> {
+          it.second.run(file -> file.fsync());
+          writeAcross();
+          writeAfterLosingTheSharedLease();
+          it.hold(
+              request ->
+                  request.hasSyncObjects()
+                      && !request.getSyncObjects().getInodesList().contains(it.first.inode()));
+          AtomicBoolean synced = new AtomicBoolean();
+          it.second.start(
+              file -> {
+                file.fsync();
+                synced.set(true);
+              });
+          it.pass(0.1);
+
+          it.deliverOldest();
+
+          assertThat(synced).as("fsync has returned before the sync of the segment").isFalse();
+          it.holdNoMore();
+          it.deliver();
+          assertThat(it.second.await()).isEqualTo(ErrorCode.OK);
+        });
+  }
+
+  /** The release of the segment's shared lease stays on its way. */
+  private void writeAfterLosingTheSharedLease() {
+    it.first.content(START);
+    it.pass(1);
+    it.hold(request -> request.getAcquireLease().getSegment() || request.hasReleaseLeases());
+    it.first.start(file -> file.write(SEGMENT, "DEF"));
+    it.pass(0.1);
+    ClearLeases.Builder old = ClearLeases.newBuilder().setOlderThanMs(500);
+    it.order(Request.newBuilder().setClearLeases(old));
+    it.pass(0.1);
+    it.deliverOldest();
+    assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
+  }
+
+  private void syncOverwriteOnTheOtherMount() {
     it.hold(request -> request.getSyncObjects().getAllocated());
     it.first.run(file -> file.write(SEGMENT, "DEF").files().flush(file.handle()));
     it.second.run(file -> file.fsync());

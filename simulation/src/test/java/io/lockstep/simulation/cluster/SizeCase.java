@@ -95,6 +95,11 @@ final class SizeCase implements AutoCloseable {
     pass(0.1);
   }
 
+  void deliverOldest() {
+    cluster.people().after(0, "the oldest late request", delayed.remove(0));
+    pass(0.1);
+  }
+
   void pass(double seconds) {
     cluster.time().runUntil(cluster.time().nowNs() + (long) (seconds * 1e9));
   }
@@ -270,6 +275,12 @@ final class SizeCase implements AutoCloseable {
     Program set(AttributeChange change) throws Outcome {
       mount.vfs().setAttributes(Caller.getDefaultInstance(), inode(), change);
       return this;
+    }
+
+    /** The next steps open the file again. */
+    void close() throws Outcome {
+      files().release(handle());
+      file = null;
     }
 
     Program fsync() throws Outcome {
