@@ -198,7 +198,14 @@ class HuntTest {
             Patch.of(
                 "io.lockstep.metadata.server.MetadataServer",
                 "sessions.isEnding(reply.getSession().getSession())",
-                "false")));
+                "false")),
+        mended(
+            "a file is settled again if power fails while it waits for a segment",
+            1798871559416L,
+            Patch.of(
+                "io.lockstep.metadata.server.sets.MasterSettler",
+                "if (closedSince)",
+                "if (false)")));
   }
 
   private static Arguments mended(String behaviour, long seed, Patch bug) {

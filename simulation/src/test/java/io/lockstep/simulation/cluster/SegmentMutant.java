@@ -90,8 +90,8 @@ public enum SegmentMutant {
   SETTLES_HEAD_ALONE(
       Patch.of(
           "io.lockstep.metadata.server.sets.MasterSettler",
-          "done = reply -> segments.await(",
-          "if (false) done = reply -> segments.await(")),
+          "segments.await(inode,",
+          "segments.await(0,")),
   KEEPS_LOSSES(
       Patch.of(
               "io.lockstep.replication.segments.WrittenSegments",

@@ -128,10 +128,8 @@ public final class MasterSettler {
     if (file != inode) {
       segments.onBegun(file);
       done = then.andThen(reply -> segments.onEnded(file, Replies.isOk(reply)));
-    } else {
-      // A file counts as settled only after those of its segments that can be reached.
-      done = reply -> segments.await(file, () -> then.accept(reply));
     }
+
     new Sealed(inode, set, token, deadlineNs, done).next();
   }
 
@@ -171,7 +169,8 @@ public final class MasterSettler {
     private void onResult(SetConfig config, ObjectSettling.Result result) {
       ErrorCode code = result.code();
       if (code.isOk()) {
-        then.accept(Replies.OK);
+        // A file counts as settled only after those of its segments that can be reached.
+        segments.await(inode, () -> onSettled(config));
       } else if (code == ErrorCode.STALE_TOKEN) {
         then.accept(
             Replies.failure(code, "inode " + fileOf(inode) + " has a newer token than " + token));
@@ -183,6 +182,17 @@ public final class MasterSettler {
         } else {
           blame(config, result.failed(), code, reply -> retry(code, pauseNs));
         }
+      }
+    }
+
+    /** A power cut may have brought the marks back, which lockd has left to this settling (P3). */
+    private void onSettled(SetConfig under) {
+      SetConfig now = board.config(set);
+      boolean closedSince = now != null && (!now.open() || now.reopenedEpoch() > under.epoch());
+      if (closedSince) {
+        retry(ErrorCode.SET_CLOSED, RETRY_NS);
+      } else {
+        then.accept(Replies.OK);
       }
     }
 
