@@ -14,6 +14,7 @@ import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.posix.Layouts;
 import java.nio.ByteBuffer;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,9 +26,12 @@ import org.jspecify.annotations.Nullable;
  * <p>Guarded by its volatile field.
  */
 final class SnapshotFile implements FileContent {
+  /** The object with the bytes, and the present epoch of its set. */
+  record Location(long object, long epoch) {}
+
   /** Asks the master which object has the bytes of the file as of the snapshot. */
   interface Place {
-    long now() throws Outcome;
+    Location now() throws Outcome;
 
     /** All bytes of the file if they were read together with other files, else null. */
     default byte @Nullable [] readAhead() throws Outcome {
@@ -119,26 +123,27 @@ final class SnapshotFile implements FileContent {
         throw new Outcome(
             ErrorCode.IO_ERROR, "the snapshot has lost this file in a metadata restore");
       }
+      LongPredicate wasCurrent = contents.watchEpoch(set);
       long answer;
       try {
         answer = question.ask(new FileId(asked, set));
       } catch (Outcome e) {
-        if (isStillIn(asked)) {
+        if (isStillIn(asked, wasCurrent)) {
           throw new Outcome(e.code(), "set " + set + " cannot give bytes that a snapshot needs");
         }
         continue;
       }
-      if (isStillIn(asked)) {
+      if (isStillIn(asked, wasCurrent)) {
         return answer;
       }
     }
   }
 
-  /** P16: if so, nobody was allowed to write that object before now. */
-  private boolean isStillIn(long asked) throws Outcome {
-    long now = place.now();
-    object = now;
-    return now == asked;
+  /** P16: if so, nobody was allowed to write that object, and the member had all its bytes. */
+  private boolean isStillIn(long asked, LongPredicate wasCurrent) throws Outcome {
+    Location now = place.now();
+    object = now.object;
+    return wasCurrent.test(now.epoch) && now.object == asked;
   }
 
   @Override

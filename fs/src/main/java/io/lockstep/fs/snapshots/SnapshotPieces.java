@@ -9,6 +9,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.FindSegments;
 import io.lockstep.wire.message.LocateObjects;
+import io.lockstep.wire.message.LocateObjectsReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Segment;
@@ -45,14 +46,18 @@ record SnapshotPieces(MasterCalls master, Contents contents, int slot, long file
     }
     LocateObjects locate = LocateObjects.newBuilder().addInodes(piece.getInode()).build();
     SnapshotFile.Place place =
-        () -> ask(Request.newBuilder().setLocateObjects(locate)).getLocateObjects().getObjects(0);
+        () -> {
+          LocateObjectsReply now =
+              ask(Request.newBuilder().setLocateObjects(locate)).getLocateObjects();
+          return new SnapshotFile.Location(now.getObjects(0), now.getEpoch());
+        };
     Attributes.Builder own =
         Attributes.newBuilder().setSet(piece.getSet()).setSize(piece.getSize());
     return new SnapshotFile(
         place,
         contents,
         piece.getInode(),
-        AttributesReply.newBuilder().setAttributes(own).setObject(place.now()).build());
+        AttributesReply.newBuilder().setAttributes(own).setObject(place.now().object()).build());
   }
 
   private Reply ask(Request.Builder request) throws Outcome {

@@ -29,6 +29,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -335,8 +336,9 @@ public final class SnapshotTree {
     SnapshotFile.Place place =
         new SnapshotFile.Place() {
           @Override
-          public long now() throws Outcome {
-            return ask(inode).getObject();
+          public SnapshotFile.Location now() throws Outcome {
+            AttributesReply now = ask(inode);
+            return new SnapshotFile.Location(now.getObject(), now.getEpoch());
           }
 
           @Override
@@ -362,13 +364,18 @@ public final class SnapshotTree {
   private Map<Long, byte[]> readAll(List<Attributes> files) throws Outcome {
     Map<Long, Integer> sizes = new LinkedHashMap<>();
     files.forEach(file -> sizes.put(plain(file.getInode()), (int) file.getSize()));
-    Map<Long, byte[]> read = contents.readObjects(files.get(0).getSet(), sizes);
+    long set = files.get(0).getSet();
+    LongPredicate wasCurrent = contents.watchEpoch(set);
+    Map<Long, byte[]> read = contents.readObjects(set, sizes);
     if (read.isEmpty()) {
       return Map.of();
     }
     LocateObjects locate = LocateObjects.newBuilder().addAllInodes(read.keySet()).build();
     LocateObjectsReply now =
         master.ask(query(root).setLocateObjects(locate).build()).getLocateObjects();
+    if (!wasCurrent.test(now.getEpoch())) {
+      return Map.of();
+    }
     Map<Long, byte[]> unwritten = new HashMap<>();
     for (int i = 0; i < locate.getInodesCount(); i++) {
       long inode = locate.getInodes(i);

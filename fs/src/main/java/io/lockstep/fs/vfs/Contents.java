@@ -124,6 +124,11 @@ public interface Contents {
       }
 
       @Override
+      public LongPredicate watchEpoch(long set) {
+        return client.objects().watchEpoch(set);
+      }
+
+      @Override
       public long seekObject(FileId object, long offset, boolean hole) throws Outcome {
         return client.objects().seek(object, offset, hole);
       }
@@ -169,6 +174,11 @@ public interface Contents {
    * @param target gets 1 MiB at most
    */
   int readObject(FileId object, long offset, ByteBuffer target) throws Outcome;
+
+  /** See {@link io.lockstep.replication.reads.ObjectReads#watchEpoch}. */
+  default LongPredicate watchEpoch(long set) {
+    return epoch -> true;
+  }
 
   /** The next data or hole in an object of a snapshot; {@link Long#MAX_VALUE} = there is none. */
   default long seekObject(FileId object, long offset, boolean hole) throws Outcome {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.vfs.MemoryContents;
 import io.lockstep.fs.vfs.MemoryMaster;
@@ -112,6 +113,28 @@ class MountedSnapshotTest {
       assertThat(read(file)).isEqualTo(file);
     }
     assertThat(master.asked(BodyCase.LOCATE_OBJECTS)).isPositive();
+  }
+
+  @Test
+  void bytesFromAnOldEpochAreNotKeptAhead() throws Outcome {
+    readAheadAtAnOldEpoch();
+    Patch.of("io.lockstep.fs.snapshots.SnapshotTree", "!wasCurrent.test(now.getEpoch())", "false")
+        .assertCaughtBy(
+            () -> {
+              MountedSnapshotTest test = new MountedSnapshotTest();
+              test.fill();
+              test.readAheadAtAnOldEpoch();
+            });
+  }
+
+  private void readAheadAtAnOldEpoch() throws Outcome {
+    write(9, -1);
+    for (int file = 0; master.asked(BodyCase.LOCATE_OBJECTS) == 0; file++) {
+      contents.outdateNextRead();
+      read(file);
+    }
+    write(9, 9);
+    assertThat(read(9)).isEqualTo(9);
   }
 
   /** The mutant is the view of .snapshots, which shows the stored ctime. */

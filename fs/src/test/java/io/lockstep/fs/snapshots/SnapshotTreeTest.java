@@ -195,7 +195,8 @@ class SnapshotTreeTest {
     String name = "cut-" + master.cut();
     long inode = find(".snapshots", name, "f" + mutant).getInode();
     AttributesReply found = tree.ask(inode);
-    SnapshotFile.Place place = mutant ? found::getObject : () -> tree.ask(inode).getObject();
+    SnapshotFile.Place place =
+        () -> new SnapshotFile.Location((mutant ? found : tree.ask(inode)).getObject(), 0);
     SnapshotFile open = new SnapshotFile(place, contents, inode, found);
     master.keep(file.getInode(), copy.getInode());
     contents.open(file).write(0, ByteBuffer.wrap(new byte[] {'n', 'e', 'w'}), false, null);

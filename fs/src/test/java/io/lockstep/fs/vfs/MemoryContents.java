@@ -20,6 +20,8 @@ import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 
 /**
@@ -36,6 +38,7 @@ public final class MemoryContents implements Contents {
   private final MemoryMaster master;
   private final ConcurrentHashMap<Long, MemoryFile> files = new ConcurrentHashMap<>();
   private final Runnable afterRead;
+  private final AtomicBoolean outdated = new AtomicBoolean();
 
   public MemoryContents(MemoryMaster master) {
     this(master, () -> {});
@@ -74,6 +77,16 @@ public final class MemoryContents implements Contents {
       readObject(new FileId(inode, set), 0, ByteBuffer.wrap(read.get(inode)));
     }
     return read;
+  }
+
+  /** The next check of an epoch finds that the member may have been out of step. */
+  public void outdateNextRead() {
+    outdated.set(true);
+  }
+
+  @Override
+  public LongPredicate watchEpoch(long set) {
+    return epoch -> !outdated.getAndSet(false);
   }
 
   private final class MemoryFile implements FileContent {

@@ -17,18 +17,40 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongPredicate;
 
 /**
  * Reads objects without a lease, for snapshots, and blocks the threads of callers. The caller finds
- * out whether somebody has written the object meanwhile. Immutable.
+ * out whether somebody has written the object meanwhile, and whether the member was still in step.
+ * Guarded by its concurrent map.
  */
 public final class ObjectReads {
   private final MountSession session;
   private final Members members;
 
+  /** By set, the newest epoch that the master has named. */
+  private final Map<Long, Long> named = new ConcurrentHashMap<>();
+
   public ObjectReads(MountSession session, Members members) {
     this.session = session;
     this.members = members;
+  }
+
+  /**
+   * Call this before a read, and pass the result the epoch that the master names after it. False
+   * means that the member may have been out of step. Later reads then wait for that epoch.
+   */
+  public LongPredicate watchEpoch(long set) {
+    long used = epochMin(set);
+    return epoch -> {
+      named.merge(set, epoch, Math::max);
+      return epoch <= used;
+    };
+  }
+
+  private long epochMin(long set) {
+    return Math.max(named.getOrDefault(set, 0L), members.configs().view(set).config().epoch());
   }
 
   /**
@@ -56,7 +78,7 @@ public final class ObjectReads {
                             .setOffset(offset)
                             .setLength(length))
                     .build(),
-            0,
+            epochMin(object.set()),
             (code, reply, payload) -> {
               boolean wanted =
                   code.isOk()
@@ -96,7 +118,7 @@ public final class ObjectReads {
             members,
             object,
             context -> Request.newBuilder().setSeekObject(seek.setContext(context)).build(),
-            0,
+            epochMin(object.set()),
             (code, reply, payload) -> {
               payload.release();
               if (code.isOk()) {
@@ -131,7 +153,7 @@ public final class ObjectReads {
               }
               return Request.newBuilder().setReadObjects(bundle).build();
             },
-            0,
+            epochMin(set),
             (code, reply, payload) -> answer.complete(ReadBundle.results(reply, payload)));
     session.run(runner::start);
     Map<Long, byte[]> whole = new HashMap<>();

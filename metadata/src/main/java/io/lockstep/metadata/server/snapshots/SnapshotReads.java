@@ -23,6 +23,7 @@ import io.lockstep.wire.message.ReadDirectory;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
+import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
@@ -170,7 +171,8 @@ public final class SnapshotReads {
       return Reply.newBuilder()
           .setLocateObjects(
               LocateObjectsReply.newBuilder()
-                  .addAllObjects(found.stream().map(view::objectOf).toList()))
+                  .addAllObjects(found.stream().map(view::objectOf).toList())
+                  .setEpoch(found.isEmpty() ? 0 : epochOf(catalogue, found.get(0))))
           .build();
     }
     Reply reply = namespace.query(view, request);
@@ -178,8 +180,17 @@ public final class SnapshotReads {
       return reply;
     }
     Reply.Builder located = reply.toBuilder();
-    located.getAttributesBuilder().setObject(view.objectOf(reply.getAttributes().getAttributes()));
+    Attributes file = reply.getAttributes().getAttributes();
+    located
+        .getAttributesBuilder()
+        .setObject(view.objectOf(file))
+        .setEpoch(epochOf(catalogue, file));
     return located.build();
+  }
+
+  private static long epochOf(Catalogue catalogue, Attributes file) {
+    SetRecord set = catalogue.set(file.getSet());
+    return set == null ? 0 : set.getConfig().getEpoch();
   }
 
   /** The first pages of as many of the directories as fit. */
