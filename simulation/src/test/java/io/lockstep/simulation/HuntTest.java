@@ -205,7 +205,14 @@ class HuntTest {
             Patch.of(
                 "io.lockstep.metadata.server.sets.MasterSettler",
                 "if (closedSince)",
-                "if (false)")));
+                "if (false)")),
+        mended(
+            "a restore waits for no replica that the one before has removed",
+            1798873014614L,
+            Patch.of(
+                "io.lockstep.metadata.server.sets.RestoredSets",
+                "missed.removeAll(emptied);",
+                "")));
   }
 
   private static Arguments mended(String behaviour, long seed, Patch bug) {
