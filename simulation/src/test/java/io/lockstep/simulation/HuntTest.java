@@ -210,9 +210,11 @@ class HuntTest {
             "a restore waits for no replica that the one before has removed",
             1798873014614L,
             Patch.of(
-                "io.lockstep.metadata.server.sets.RestoredSets",
-                "missed.removeAll(emptied);",
-                "")));
+                "io.lockstep.metadata.server.sets.RestoredSets", "missed.removeAll(emptied);", "")),
+        mended(
+            "with names=sync, even the ctime of a chmod outlives its mount",
+            1798873015366L,
+            Patch.of("io.lockstep.fs.vfs.Vfs", "names.queue() != null && change.", "change.")));
   }
 
   private static Arguments mended(String behaviour, long seed, Patch bug) {

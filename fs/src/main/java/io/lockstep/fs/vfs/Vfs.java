@@ -437,6 +437,7 @@ public final class Vfs implements AutoCloseable {
     InodeAttributes.Moment asked = inodes.now();
     Attributes known = names.attributes(inode);
     if (known != null
+        && names.queue() != null
         && change.changesOnlyCtime(known, caller)
         && inodes.isWriting(known)
         && files.tryMarkChanged(known)) {
