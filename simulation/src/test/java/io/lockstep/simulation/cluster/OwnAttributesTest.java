@@ -55,7 +55,13 @@ class OwnAttributesTest {
   /** As SQLite does with each journal, if it runs as root. */
   @Test
   void chownOfANewFileToItsOwnerMovesItsCtimeWithoutTheMaster() {
-    try (UnsyncedCase it = new UnsyncedCase(3)) {
+    chownANewFile();
+    Patch.of("io.lockstep.fs.vfs.Vfs", "files.tryMarkChanged(known)", "false")
+        .assertCaughtBy(OwnAttributesTest::chownANewFile);
+  }
+
+  private static void chownANewFile() {
+    try (UnsyncedCase it = new UnsyncedCase(3, Variants.production().withNamesBehind())) {
       it.fsync();
       it.cluster.network().swallow(Request.BodyCase.SET_ATTRIBUTES);
       it.run(
