@@ -171,9 +171,8 @@ final class LeaseService {
       responder.fail(ErrorCode.CONFLICT, "this is lockd of term " + term);
       return;
     }
-    if (!table.isOpen(
-        session)) { // A refusal would say that the leases have ended before their session (P33).
-
+    if (!table.isOpen(session)) {
+      // A refusal would say that the leases have ended before their session (P33).
       responder.fail(ErrorCode.SESSION_ENDED, "session " + session + " is not open");
       return;
     }
