@@ -72,6 +72,30 @@ class InlineScenesTest {
     }
   }
 
+  @Test
+  void keepingTheRowOfARestoredFileIsCaught() {
+    Patch.of("io.lockstep.storage.store.ObjectBacking", "removeMap(); removeRow();", "removeMap();")
+        .assertCaughtBy(
+            () -> new InlineScenesTest().damagedRowIsRestoredWithoutAReader(Damage.FLIPPED_BIT));
+  }
+
+  @Test
+  void healReplacesADamagedRowThatHasMissedAnAppend() {
+    try (SizeCase it = saved(3)) {
+      StorageNode node = it.cluster.storages().get(0);
+      it.pass(3);
+      node.kill(false);
+      assertThat(node.disk().damageRow(key(it), Damage.FLIPPED_BIT)).isTrue();
+      it.first.run(file -> file.append("more").fsync());
+      node.start();
+      it.pass(LIFE_SECONDS);
+      assertThat(it.cluster.inStep(it.cluster.masters().config())).hasSize(3);
+      assertThat(node.disk().peek(node.disk().file(key(it)), 100))
+          .asString(UTF_8)
+          .isEqualTo(TEXT + "more");
+    }
+  }
+
   /** Only the members know the size, and settling must not take it from the damaged one. */
   @ParameterizedTest
   @CsvSource({"3,0,FLIPPED_BIT,true", "2,1,FLIPPED_BIT,false", "2,0,LOST_TAIL,true"})

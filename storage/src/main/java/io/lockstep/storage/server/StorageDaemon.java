@@ -34,6 +34,7 @@ import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.InlineRows;
 import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.Layers;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.OpenFiles;
 import io.lockstep.storage.store.OrderlyRuns;
@@ -269,7 +270,12 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private void openInline() throws IOException {
     InlineRows rows = context.layers().inline();
     rows.open(clock());
-    rows.keys().forEach(key -> context.disk(key.inode()).inline().adopt(key));
+    for (ObjectKey key : rows.keys()) {
+      if (rows.hidesLongerFile(key, context.directories())) {
+        quarantine.takeHidden(key);
+      }
+      context.disk(key.inode()).inline().adopt(key);
+    }
   }
 
   private static void closeStore(ReplicaDb db, StorageDirectory data) {

@@ -170,6 +170,15 @@ public final class InlineRows {
     return stat == null ? 0 : Convert.wholeBlocks(stat.sizeBytes);
   }
 
+  /**
+   * Whether the file beside a row may be more than a draft: a database that has lost synced changes
+   * brings back the rows of objects that have grown since.
+   */
+  public boolean hidesLongerFile(ObjectKey key, ReplicaDirectory directories) throws IOException {
+    Path path = directories.object(key);
+    return Files.isRegularFile(path) && Files.size(path) > InlineLimits.PRODUCTION.objectBytesMax();
+  }
+
   /** Copies a row into a new file. */
   InlineDraft draft(ObjectKey key, Path path) throws IOException {
     // A removal that has failed may still be in the log. Then the file is the object.

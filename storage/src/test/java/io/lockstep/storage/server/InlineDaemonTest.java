@@ -106,6 +106,26 @@ class InlineDaemonTest extends StorageCase {
     }
   }
 
+  /** So the disk looks if the database has lost the removal of a row. */
+  @Test
+  void fileThatHasOutgrownItsRowGoesToQuarantine() throws Exception {
+    try (TestCluster cluster = cluster().start()) {
+      saveAsRow(cluster, 1);
+      saveAsRow(cluster, 2);
+      cluster.stopDaemon(1);
+      byte[] grown = filled(8, 20_000);
+      Files.write(file(cluster, 1), grown);
+      Files.write(file(cluster, 2), BYTES);
+
+      cluster.startDaemon(1);
+
+      assertThat(DurableFiles.list(cluster.directory(1).resolve("quarantine")))
+          .filteredOn(kept -> kept.toString().endsWith(".0"))
+          .singleElement()
+          .satisfies(kept -> assertThat(kept).hasBinaryContent(grown));
+    }
+  }
+
   @Test
   void daemonWithoutItsDirectoryConfirmsNoRow() throws Exception {
     try (TestCluster cluster = cluster().start()) {
@@ -154,5 +174,14 @@ class InlineDaemonTest extends StorageCase {
             "context.layers().inline().export(set, context.directories());",
             "")
         .assertCaughtBy(() -> in(top).replicaTakesItsRowsToQuarantineAsFiles());
+    Patch.of(ReplicaKeeper.class, "context.layers().inline().onReplicaRemoved(set);", "")
+        .assertCaughtBy(() -> in(top).replicaTakesItsRowsToQuarantineAsFiles());
+    Patch.of(StorageDaemon.class, "quarantine.takeHidden(key);", "")
+        .assertCaughtBy(() -> in(top).fileThatHasOutgrownItsRowGoesToQuarantine());
+    Patch.of(
+            "io.lockstep.storage.server.disk.DiskAgent",
+            "long beginNs = nowNs(); try { sync.run(); tools.data().check();",
+            "long beginNs = nowNs(); try { sync.run();")
+        .assertCaughtBy(() -> in(top).daemonWithoutItsDirectoryConfirmsNoRow());
   }
 }

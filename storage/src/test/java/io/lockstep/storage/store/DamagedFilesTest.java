@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.patch.Patch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -124,6 +125,18 @@ class DamagedFilesTest {
     Files.delete(file(db, "SYNCED"));
     write(db, ROWS / 2, ROWS);
     readAll(db);
+  }
+
+  @Test
+  void openingACutLogIsCaught() {
+    String top = root.toString();
+    Patch.of(SyncedSequence.class, "recovered < synced", "false")
+        .assertCaughtBy(
+            () -> {
+              DamagedFilesTest test = new DamagedFilesTest();
+              test.root = Path.of(top);
+              test.damagedDatabaseIsRefused(Harm.CUT);
+            });
   }
 
   @Test

@@ -52,6 +52,11 @@ public final class QuarantineKeeper {
     take(context.directories().object(key), "the replicas in step do not have this object");
   }
 
+  /** The same for a file that an inline object would replace. */
+  public void takeHidden(ObjectKey key) throws IOException {
+    take(context.directories().object(key), "the database has a shorter version of this object");
+  }
+
   /** Deletes what was put aside long enough ago. Called every hour. */
   public void onHour() {
     long hours = TimeUnit.NANOSECONDS.toHours(context.options().upkeep().quarantineNs());
