@@ -34,6 +34,8 @@ class OldDiskMutantsTest {
         "metadata.server.sets.RestoredObjects",
         "Pass(config.set(), record.getRestoredEpoch(),",
         "Pass(config.set(), 0,"),
+    HIDES_HALF_HEALED_FILE(
+        "metadata.server.sets.HalfHealedFiles", "!record.hasFallbackEpoch()", "true"),
     KEEPS_NEWER_SIZES("metadata.catalogue.Fallbacks", ".setRestoredEpoch(next.epoch())", "");
 
     private final String type;
@@ -51,6 +53,7 @@ class OldDiskMutantsTest {
     return switch (mutant) {
       case IGNORES_STAMP, KEEPS_MEMBER_WHOLE, KEEPS_DELETED_OBJECTS ->
           OldDiskTest::oldCopyIsHealedInFullEachTimeThatItReturns;
+      case HIDES_HALF_HEALED_FILE -> OldDiskTest::acceptedCopyNamesTheFileWhoseHealHadNotEnded;
       case IGNORES_REPEATED_RUN -> OldDiskTest::copyFromBeforeTheLastStartIsKnownAtOnce;
       case KEEPS_POSITION_OF_HEAL -> OldDiskTest::replicaIsRebuiltOnRequestUnlessItIsTheLast;
       case NEEDS_NO_SOURCE -> OldDiskTest::lastCopyWaitsUntouchedAndTheTrueDiskCanReturn;

@@ -11,7 +11,6 @@ import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DaemonRecord;
-import io.lockstep.wire.message.ListEvents;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.Request;
 import java.util.List;
@@ -47,10 +46,7 @@ class OldDiskTest {
         assertThat(it.objects(1, "replicas")).containsExactly("made", "newer");
         assertThat(it.objects(1, "quarantine")).containsExactly("deleted");
       }
-      assertThat(
-              it.ask(Request.newBuilder().setListEvents(ListEvents.getDefaultInstance()))
-                  .toString())
-          .contains("disk-rolled-back");
+      assertThat(it.events()).contains("disk-rolled-back");
     }
   }
 
@@ -206,6 +202,30 @@ class OldDiskTest {
         assertThat(it.read("made")).isEmpty();
         assertThat(it.read(deleted)).isEqualTo("deleted");
       }
+    }
+  }
+
+  @Test
+  void acceptedCopyNamesTheFileWhoseHealHadNotEnded() {
+    try (RollbackCase it = new RollbackCase(3)) {
+      it.write("file", "old");
+      long inode = it.inode("file");
+      it.pass(3);
+      it.storage(3).kill(false);
+      it.write("file", "newer");
+      it.unmount();
+      it.storage(3).start();
+      it.cluster.await(
+          "a half healed copy", 20, () -> it.objects(3, "replicas").contains("old\0\0"));
+      List<StorageNode> lost = List.of(it.storage(1), it.storage(2));
+      lost.forEach(node -> node.kill(true));
+      it.pass(30);
+      lost.forEach(it::giveUp);
+
+      assertThat(Replies.code(it.accept())).isEqualTo(ErrorCode.OK);
+      it.pass(30);
+
+      assertThat(it.events()).contains("file-half-healed", "-inum " + inode);
     }
   }
 

@@ -15,9 +15,11 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AcceptOldCopies;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.ChooseHistory;
+import io.lockstep.wire.message.ListEvents;
 import io.lockstep.wire.message.RebuildReplicas;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.RetireDaemon;
 import io.lockstep.wire.message.ScrubReplicas;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -186,6 +188,17 @@ final class RollbackCase implements AutoCloseable {
     return ask(
         Request.newBuilder()
             .setAcceptOldCopies(AcceptOldCopies.newBuilder().setVolume(Cluster.VOLUME)));
+  }
+
+  void giveUp(StorageNode node) {
+    RetireDaemon.Builder order = RetireDaemon.newBuilder().setDaemon(Convert.message(node.id()));
+    order.getRetirementBuilder().setGone(true);
+    assertThat(Replies.code(ask(Request.newBuilder().setRetireDaemon(order))))
+        .isEqualTo(ErrorCode.OK);
+  }
+
+  String events() {
+    return ask(Request.newBuilder().setListEvents(ListEvents.getDefaultInstance())).toString();
   }
 
   ErrorCode choose(int number) {

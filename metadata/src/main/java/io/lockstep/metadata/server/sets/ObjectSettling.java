@@ -169,6 +169,7 @@ final class ObjectSettling {
     Member source = source();
     if (states.get(source.id()).getHalfRepaired()) {
       RareBranch.SETTLING_KEEPS_HALF_COPY.reach();
+      new HalfHealedFiles(ports, namespace).onKept(config.set(), inode);
       ports.askAll(
           List.of(source),
           member -> settleRequest(source, 0),
