@@ -207,10 +207,12 @@ class HuntTest {
                 "if (closedSince)",
                 "if (false)")),
         mended(
-            "a restore waits for no replica that the one before has removed",
+            "a restore replaces the replica that it puts aside, so the next one does not wait",
             1798873014614L,
             Patch.of(
-                "io.lockstep.metadata.server.sets.RestoredSets", "missed.removeAll(emptied);", "")),
+                "io.lockstep.metadata.server.sets.MemberChanges",
+                "return takenOver",
+                "return false")),
         mended(
             "with names=sync, even the ctime of a chmod outlives its mount",
             1798873015366L,

@@ -274,24 +274,9 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
             RareBranch.RESTORE_FOLLOWS_MOVED_SET.reach();
             findNewest(record, restored, found, answered, then);
           } else {
-            takeOver(restored, found, answered, emptied(found, newest, replies), then);
+            takeOver(restored, found, answered, then);
           }
         });
-  }
-
-  /**
-   * The daemons whose replicas an unfinished restore has removed, to heal them in full. At any
-   * other time, a missing replica may mean that the set has moved.
-   */
-  private static Set<UUID> emptied(SetConfig found, SetConfig asked, Map<Integer, Reply> replies) {
-    boolean unfinished =
-        !found.open() && found.members().stream().allMatch(member -> member.incarnation() == 0);
-    return asked.members().stream()
-        .filter(
-            member -> unfinished && Replies.code(replies.get(member.id())) == ErrorCode.NO_REPLICA)
-        .map(Member::daemon)
-        .filter(daemon -> !daemons(found.readers()).contains(daemon))
-        .collect(Collectors.toSet());
   }
 
   /** The sets of the volume that these answers name, and the log does not. */
@@ -342,11 +327,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   }
 
   private void takeOver(
-      SetConfig restored,
-      SetConfig newest,
-      Set<UUID> answered,
-      Set<UUID> emptied,
-      Consumer<Boolean> then) {
+      SetConfig restored, SetConfig newest, Set<UUID> answered, Consumer<Boolean> then) {
     long set = restored.set();
     SetRecord now = ports.catalogue(catalogue -> catalogue.set(set));
     if (now == null || now.getConfig().getEpoch() != restored.epoch()) {
@@ -372,7 +353,6 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
             .collect(Collectors.toMap(id -> id, id -> heard.get(id).inStepStamp()));
     RestoreQuorum quorum = new RestoreQuorum(newest, stamps, gone, clusterStamp);
     Set<UUID> missed = new TreeSet<>(quorum.awaited());
-    missed.removeAll(emptied);
     missed.addAll(daemonsAbove(set, newest.epoch()));
     missed.removeIf(rejected);
     awaited.put(set, missed.stream().map(daemon -> row(set, daemon, quorum)).toList());
