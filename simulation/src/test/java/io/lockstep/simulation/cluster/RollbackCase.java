@@ -221,8 +221,12 @@ final class RollbackCase implements AutoCloseable {
   }
 
   Reply ask(Request.Builder request) {
+    return ask(cluster.masters().leaderAddress(), request);
+  }
+
+  Reply ask(String address, Request.Builder request) {
     Reply[] answer = new Reply[1];
-    cluster.ask(cluster.masters().leaderAddress(), request.build(), reply -> answer[0] = reply);
+    cluster.ask(address, request.build(), reply -> answer[0] = reply);
     cluster.await("an answer", 5, () -> answer[0] != null);
     return answer[0];
   }

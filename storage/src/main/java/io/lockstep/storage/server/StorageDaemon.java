@@ -617,8 +617,13 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
                 .anyMatch(member -> oldCopy || member.getIncarnation() != incarnation());
     if (isForAnother) {
       responder.fail(ErrorCode.BUSY, "the master has not answered this daemon yet");
-    } else {
+      return;
+    }
+    try {
+      stamps.forgetDeleted(request.getEnsureReplica().getSet());
       replicas.ensure(request.getEnsureReplica(), onEnsured(request, responder));
+    } catch (Outcome e) {
+      responder.fail(e.code(), e.getMessage());
     }
   }
 

@@ -136,6 +136,16 @@ public final class OldCopies {
     return row != null && row.getState().equals("LIVE") ? row : null;
   }
 
+  /** Whether an old copy can be healed from this RW member. A restore begins with all as RW. */
+  boolean isSource(SetConfig config, Member member) {
+    ReplicaRow row = current(member.daemon(), config.set());
+    return row != null && (config.epoch() != 0 || !wasNeverInStep(row));
+  }
+
+  static boolean wasNeverInStep(ReplicaRow row) {
+    return row.getScrub().getRebuilt() && row.getInStepStamp() == 0;
+  }
+
   static String describe(RegisterDaemon said) {
     long stampedMs = said.getMemory().getLog().getTimeMs();
     return "an old copy of its directory"
@@ -262,7 +272,7 @@ public final class OldCopies {
 
     private boolean hasSource(SetConfig config, Member old) {
       return config.readers().stream()
-          .anyMatch(other -> !other.equals(old) && current(other.daemon(), config.set()) != null);
+          .anyMatch(other -> !other.equals(old) && isSource(config, other));
     }
   }
 }

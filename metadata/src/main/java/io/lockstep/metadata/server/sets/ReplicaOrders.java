@@ -89,7 +89,7 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
               Collections.max(
                   config.members(),
                   Comparator.comparingLong(member -> inStepStamp(config, member)));
-          sources.add(describe(newest.daemon()));
+          sources.add(describe(newest.daemon(), config.set()));
           fallbacks.add(
               LogOperation.newBuilder()
                   .setFallBack(
@@ -117,8 +117,7 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
 
   private boolean hasOnlyOldCopies(SetConfig config) {
     return config.readers().stream().anyMatch(member -> oldCopies.waiting(member.daemon()) != null)
-        && config.readers().stream()
-            .allMatch(member -> oldCopies.current(member.daemon(), config.set()) == null);
+        && config.readers().stream().noneMatch(member -> oldCopies.isSource(config, member));
   }
 
   private boolean hasOnlyOutOfStep(SetConfig config) {
@@ -145,24 +144,34 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
     }
   }
 
-  /** A daemon without a replica comes after those with one, and a silent daemon last. */
+  /** Last come a replica that was never complete, a daemon without one, and a silent daemon. */
   private long inStepStamp(SetConfig config, Member member) {
     RegisterDaemon old = oldCopies.waiting(member.daemon());
     if (old == null) {
       ReplicaRow row = oldCopies.current(member.daemon(), config.set());
-      return row == null ? Long.MIN_VALUE : row.getInStepStamp();
+      if (row == null) {
+        return Long.MIN_VALUE;
+      }
+      return OldCopies.wasNeverInStep(row) ? -1 : row.getInStepStamp();
     }
     return old.getReplicasList().stream()
         .filter(row -> row.getSet() == config.set() && row.getState().equals("LIVE"))
         .mapToLong(ReplicaRow::getInStepStamp)
         .findAny()
-        .orElse(-1);
+        .orElse(-2);
   }
 
-  private String describe(UUID daemon) {
+  private String describe(UUID daemon, long set) {
+    String name = daemons.get(daemon).name();
     RegisterDaemon old = oldCopies.waiting(daemon);
-    return daemons.get(daemon).name()
-        + (old == null ? ", which is out of step" : ", which runs from " + OldCopies.describe(old));
+    if (old != null) {
+      return name + ", which runs from " + OldCopies.describe(old);
+    }
+    ReplicaRow row = oldCopies.current(daemon, set);
+    boolean unbuilt = row != null && OldCopies.wasNeverInStep(row);
+    return name
+        + ", which is out of step"
+        + (unbuilt ? ", was never complete, and may be empty" : "");
   }
 
   private List<LoggedSet> setsOf(String name) throws Outcome {

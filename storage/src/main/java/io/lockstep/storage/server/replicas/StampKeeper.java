@@ -1,5 +1,6 @@
 package io.lockstep.storage.server.replicas;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.MemberMode;
@@ -15,11 +16,13 @@ import io.lockstep.wire.message.ReplicaHistory;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.StoredStamp;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -99,6 +102,28 @@ public final class StampKeeper {
     heard = next.getLog();
   }
 
+  /** Called before a replica is made. An empty one must not pass for its deleted predecessor. */
+  public void forgetDeleted(long set) throws Outcome {
+    if (inStepAt(set) == 0 || context.replicas().containsKey(set)) {
+      return;
+    }
+    if (storing) {
+      throw new Outcome(ErrorCode.BUSY, "a stamp is being stored");
+    }
+    StoredStamp next =
+        stored.toBuilder()
+            .removeInStep(set)
+            .clearHistories()
+            .addAllHistories(historiesOf(other -> other != set))
+            .build();
+    try {
+      file.write(next);
+    } catch (IOException e) {
+      throw new Outcome(ErrorCode.IO_ERROR, IoReason.withFile(e));
+    }
+    stored = next;
+  }
+
   private StoredStamp withReplicas(LogStamp stamp, List<SetEpoch> epochs) {
     Map<Long, Long> told = new HashMap<>();
     epochs.forEach(each -> told.put(each.getSet(), each.getEpoch()));
@@ -115,13 +140,18 @@ public final class StampKeeper {
         others.add(replica.set);
       }
     }
-    for (ReplicaHistory former : histories()) {
-      List<Long> sets = former.getSetsList().stream().filter(others::contains).toList();
+    return next.addAllHistories(historiesOf(others::contains)).addHistories(present).build();
+  }
+
+  private List<ReplicaHistory> historiesOf(Predicate<Long> wanted) {
+    List<ReplicaHistory> kept = new ArrayList<>();
+    for (ReplicaHistory history : histories()) {
+      List<Long> sets = history.getSetsList().stream().filter(wanted).toList();
       if (!sets.isEmpty()) {
-        next.addHistories(former.toBuilder().clearSets().addAllSets(sets));
+        kept.add(history.toBuilder().clearSets().addAllSets(sets).build());
       }
     }
-    return next.addHistories(present).build();
+    return kept;
   }
 
   /** A restored master knows no epoch of a set until it has compared the stamps of its members. */
