@@ -26,6 +26,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -146,32 +147,27 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
 
   /** Last come a replica that was never complete, a daemon without one, and a silent daemon. */
   private long inStepStamp(SetConfig config, Member member) {
-    RegisterDaemon old = oldCopies.waiting(member.daemon());
+    return replica(member.daemon(), config.set())
+        .map(row -> OldCopies.wasNeverInStep(row) ? -1 : row.getInStepStamp())
+        .orElse(oldCopies.waiting(member.daemon()) == null ? Long.MIN_VALUE : -2);
+  }
+
+  private Optional<ReplicaRow> replica(UUID daemon, long set) {
+    RegisterDaemon old = oldCopies.waiting(daemon);
     if (old == null) {
-      ReplicaRow row = oldCopies.current(member.daemon(), config.set());
-      if (row == null) {
-        return Long.MIN_VALUE;
-      }
-      return OldCopies.wasNeverInStep(row) ? -1 : row.getInStepStamp();
+      return Optional.ofNullable(oldCopies.current(daemon, set));
     }
     return old.getReplicasList().stream()
-        .filter(row -> row.getSet() == config.set() && row.getState().equals("LIVE"))
-        .mapToLong(ReplicaRow::getInStepStamp)
-        .findAny()
-        .orElse(-2);
+        .filter(row -> row.getSet() == set && row.getState().equals("LIVE"))
+        .findAny();
   }
 
   private String describe(UUID daemon, long set) {
-    String name = daemons.get(daemon).name();
     RegisterDaemon old = oldCopies.waiting(daemon);
-    if (old != null) {
-      return name + ", which runs from " + OldCopies.describe(old);
-    }
-    ReplicaRow row = oldCopies.current(daemon, set);
-    boolean unbuilt = row != null && OldCopies.wasNeverInStep(row);
-    return name
-        + ", which is out of step"
-        + (unbuilt ? ", was never complete, and may be empty" : "");
+    boolean unbuilt = replica(daemon, set).filter(OldCopies::wasNeverInStep).isPresent();
+    return daemons.get(daemon).name()
+        + (old == null ? ", which is out of step" : ", which runs from " + OldCopies.describe(old))
+        + (unbuilt ? "; its rebuild had not ended, so it may be empty" : "");
   }
 
   private List<LoggedSet> setsOf(String name) throws Outcome {
