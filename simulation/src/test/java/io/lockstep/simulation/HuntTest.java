@@ -208,11 +208,11 @@ class HuntTest {
                 "if (false)")),
         mended(
             "a restore replaces the replica that it puts aside, so the next one does not wait",
-            1798873014614L,
+            1798881685770L,
             Patch.of(
-                "io.lockstep.metadata.server.sets.MemberChanges",
-                "return takenOver",
-                "return false")),
+                "io.lockstep.metadata.server.sets.NewerReplicas",
+                "replace(daemon, replica.getSet());",
+                "")),
         mended(
             "with names=sync, even the ctime of a chmod outlives its mount",
             1798873015366L,

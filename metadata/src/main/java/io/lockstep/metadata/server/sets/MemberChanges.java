@@ -138,12 +138,14 @@ final class MemberChanges {
   void tidy(LoggedSet set) {
     SetConfig config = set.config();
     long id = config.set();
-    if (joining.containsKey(id) || tidying.contains(id)) {
+    // The record of a closed set may be from a backup: who had left then may be a member now.
+    if (!config.open() || joining.containsKey(id) || tidying.contains(id)) {
       return;
     }
     for (Member member : config.members()) {
       uninvite(id, member.daemon());
-      if (mayBeginEmpty(set, member)
+      // A master that stopped in the middle of a join may leave a member without a replica.
+      if (member.mode() == MemberMode.WO
           && isHeard(member.daemon())
           && !daemons.get(member.daemon()).hasReplica(id)) {
         tidying.add(id);
@@ -151,30 +153,12 @@ final class MemberChanges {
         return;
       }
     }
-    // The record of a closed set may be from a backup: who had left then may be a member now.
-    if (!config.open()) {
-      return;
-    }
     Stream.concat(
             set.record().getLeftList().stream().map(Convert::uuid),
             invited.getOrDefault(id, Set.of()).stream())
         .filter(this::isHeard)
         .findFirst()
         .ifPresent(daemon -> deleteFormer(set, daemon));
-  }
-
-  /**
-   * A master that stopped in the middle of a join may leave a member without a replica. So does a
-   * restore that puts one aside, and the next restore would wait for it (P31).
-   */
-  private static boolean mayBeginEmpty(LoggedSet set, Member member) {
-    SetConfig config = set.config();
-    if (config.open()) {
-      return member.mode() == MemberMode.WO;
-    }
-    long restored = set.record().getRestoredEpoch();
-    boolean takenOver = config.reopenedEpoch() < restored && restored <= config.epoch();
-    return takenOver && member.mode() == MemberMode.ERR;
   }
 
   private void deleteFormer(LoggedSet set, UUID daemon) {

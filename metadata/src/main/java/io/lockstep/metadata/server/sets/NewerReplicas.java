@@ -34,13 +34,30 @@ public record NewerReplicas(MasterContext context, Daemons daemons, ReplicaSets 
         replicas.stream().filter(replica -> isNewer(daemon, replica, histories)).toList();
     for (ReplicaRow replica : newer) {
       warn(daemon, replica);
-      context.ask(daemon, OldCopies.putAside(replica), context.times().memberCallNs(), reply -> {});
+      context.ask(
+          daemon,
+          OldCopies.putAside(replica),
+          context.times().memberCallNs(),
+          reply -> {
+            if (Replies.isOk(reply)) {
+              replace(daemon, replica.getSet());
+            }
+          });
     }
     return newer.isEmpty()
         ? Replies.OK
         : Replies.failure(
             ErrorCode.BUSY,
             "a replica that is newer than its restored set goes to quarantine first");
+  }
+
+  /** A further restore would wait for a member that has no replica. */
+  private void replace(UUID daemon, long id) {
+    SetRecord set = context.catalogue(catalogue -> catalogue.set(id));
+    Member member = set == null ? null : Catalogue.config(set).memberOn(daemon);
+    if (member != null && member.mode() == MemberMode.ERR) {
+      context.ask(daemon, OldCopies.create(set), context.times().memberCallNs(), reply -> {});
+    }
   }
 
   public boolean isAmong(UUID daemon, List<ReplicaRow> replicas, List<ReplicaHistory> histories) {

@@ -161,7 +161,7 @@ public final class OldCopies {
     return Request.newBuilder().setDeleteReplica(delete).build();
   }
 
-  private static Request create(SetRecord set) {
+  static Request create(SetRecord set) {
     SetConfigMessage config = set.getConfig();
     EnsureReplica.Builder ensure =
         EnsureReplica.newBuilder()
