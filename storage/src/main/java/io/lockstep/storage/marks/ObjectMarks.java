@@ -174,6 +174,11 @@ public record ObjectMarks(
     return label.getFile() != 0;
   }
 
+  /** The marks of an object that was never written, but refuses older tokens as this one does. */
+  public ObjectMarks onlyFence() {
+    return NONE.withNewest(newest);
+  }
+
   /** The same marks with this label, unless it is none. */
   public ObjectMarks withLabel(PieceLabel now) {
     return now.getFile() == 0

@@ -42,8 +42,14 @@ final class RepairDiscard extends RepairOperation {
     object.deleteFile();
     object.clearSums(batch);
     object.repair().end();
-    agent.putMarks(owner.replica(), object, ObjectMarks.NONE, batch, true);
-    batch.removeMarks(object.key());
+    if (object.marks().dirty() == null) {
+      agent.putMarks(owner.replica(), object, ObjectMarks.NONE, batch, true);
+      batch.removeMarks(object.key());
+    } else {
+      // The file may still exist: its first write, and a seal, may have reached only this member
+      // (I1).
+      agent.putMarks(owner.replica(), object, object.marks().onlyFence(), batch, true);
+    }
     return true;
   }
 
