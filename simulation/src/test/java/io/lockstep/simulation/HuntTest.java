@@ -214,6 +214,20 @@ class HuntTest {
                 "replace(daemon, replica.getSet());",
                 "")),
         mended(
+            "the answer to a former master's size query does not count",
+            1798883421804L,
+            Patch.of(
+                "io.lockstep.lockd.lease.LeaseLedger",
+                "term * QUERIES_PER_TERM + lastQuery",
+                "lastQuery")),
+        mended(
+            "a heal keeps the fence of a new file that no source has",
+            1798883422197L,
+            Patch.of(
+                "io.lockstep.storage.server.repair.RepairDiscard",
+                "object.marks().dirty() == null",
+                "true")),
+        mended(
             "with names=sync, even the ctime of a chmod outlives its mount",
             1798873015366L,
             Patch.of("io.lockstep.fs.vfs.Vfs", "names.queue() != null && change.", "change.")));

@@ -15,6 +15,8 @@ import java.util.Set;
  * the limits, and the effects of the transition. Confined to the agent of its table.
  */
 final class LeaseLedger {
+  private static final long QUERIES_PER_TERM = 1_000_000_000L;
+
   private record Place(long session, long inode) {}
 
   private record Ended(long lease, long atNs) {}
@@ -74,9 +76,10 @@ final class LeaseLedger {
     return new Token(term, sequence);
   }
 
+  /** A lease outlives its term, and a late answer must not fit a query of the next one. */
   long nextQuery() {
     lastQuery++;
-    return lastQuery;
+    return term * QUERIES_PER_TERM + lastQuery;
   }
 
   boolean isGranting() {
