@@ -225,8 +225,8 @@ class HuntTest {
             1798883422197L,
             Patch.of(
                 "io.lockstep.storage.server.repair.RepairDiscard",
-                "object.marks().dirty() == null",
-                "true")),
+                "isSealedInFlight(object.marks())",
+                "false")),
         mended(
             "with names=sync, even the ctime of a chmod outlives its mount",
             1798873015366L,

@@ -42,13 +42,11 @@ final class RepairDiscard extends RepairOperation {
     object.deleteFile();
     object.clearSums(batch);
     object.repair().end();
-    if (object.marks().dirty() == null) {
+    if (isSealedInFlight(object.marks())) {
+      agent.putMarks(owner.replica(), object, object.marks().onlyFence(), batch, true);
+    } else {
       agent.putMarks(owner.replica(), object, ObjectMarks.NONE, batch, true);
       batch.removeMarks(object.key());
-    } else {
-      // The file may still exist: its first write, and a seal, may have reached only this member
-      // (I1).
-      agent.putMarks(owner.replica(), object, object.marks().onlyFence(), batch, true);
     }
     return true;
   }
@@ -56,6 +54,11 @@ final class RepairDiscard extends RepairOperation {
   /** A seal may have reached this member before its source. */
   private static boolean isOnlyFence(ObjectMarks marks) {
     return !marks.present() && !marks.tombstone() && !marks.isMarked();
+  }
+
+  /** A first write and its seal may have reached only this member. The writer stays fenced (I1). */
+  private static boolean isSealedInFlight(ObjectMarks marks) {
+    return marks.dirty() != null && marks.dirty().token().isOlderThan(marks.newest());
   }
 
   @Override
