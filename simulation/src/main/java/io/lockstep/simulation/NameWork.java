@@ -33,8 +33,7 @@ final class NameWork implements Application.Work {
       for (int token = 0; token < places.size(); token++) {
         List<String> found = places.get(token).stream().filter(image::has).toList();
         image.require(found.size() == 1, "token" + token, "has the names " + found);
-        names.look(
-            image.reader(), "token" + token, found.get(0), true, image.cutNs(), image.cutNs());
+        names.cut(image.reader(), "token" + token, found.get(0), image.cutNs());
       }
       byte[] target = image.bytes(TARGET);
       names.read(

@@ -82,6 +82,19 @@ public final class NameHistory {
     sights.add(new Sight(who, token, place, there, startNs, endNs));
   }
 
+  /**
+   * A snapshot has the token at this place. It may have a rename that was under way at its cut
+   * (P16), which mounts need show only when it returns (P14).
+   */
+  public void cut(String snapshot, String token, String place, long cutNs) {
+    long shownNs =
+        moves.stream()
+            .filter(move -> move.to.equals(place) && move.startNs <= cutNs)
+            .mapToLong(Move::endNs)
+            .reduce(cutNs, Math::max);
+    look(snapshot, token, place, true, cutNs, shownNs);
+  }
+
   /** All places at which the token is found at the end. */
   public void found(String token, List<String> places) {
     ends.put(token, List.copyOf(places));

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.simulation.check.NameHistory.Result;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests that the checker of names finds each kind of fault in a history, and accepts the history
@@ -32,6 +34,24 @@ class NameHistoryTest {
     names.create("b", "lock", Result.REFUSED, 2, 6);
     names.create("c", "lock", Result.UNKNOWN, 3, RegisterHistory.NEVER);
     assertThat(names.violations()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "new,15,17,true",
+    "old,15,17,true",
+    "new,5,7,false",
+    "old,25,17,false",
+    "new,15,25,false"
+  })
+  void snapshotMayBeAheadOfMountsOnlyDuringARename(
+      String place, long cutNs, long missedNs, boolean fine) {
+    names.born("token", "old");
+    names.move("a", "token", "old", "new", Result.DONE, 10, 20);
+    names.cut("snapshot", "token", place, cutNs);
+    names.look("a", "token", "new", false, missedNs, missedNs);
+    names.found("token", List.of("new"));
+    assertThat(names.violations().isEmpty()).as(problems()).isEqualTo(fine);
   }
 
   @Test
