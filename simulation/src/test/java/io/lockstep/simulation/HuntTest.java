@@ -228,6 +228,10 @@ class HuntTest {
                 "isSealedInFlight(object.marks())",
                 "false")),
         mended(
+            "a synced write that waits only for its report outlasts the lease",
+            1798884579283L,
+            Patch.of("io.lockstep.replication.writes.FileWrites", "|| timeSyncs > 0", "")),
+        mended(
             "with names=sync, even the ctime of a chmod outlives its mount",
             1798873015366L,
             Patch.of("io.lockstep.fs.vfs.Vfs", "names.queue() != null && change.", "change.")));

@@ -40,8 +40,7 @@ record SegmentedWrite(
     }
     FileWrites head = file.head().file();
     if (sync && head.buffer().timesNeedMaster()) {
-      file.await(
-          done -> head.tellOwn(told -> done.accept(told ? ErrorCode.OK : file.session().doubt())));
+      file.await(head::syncTimes);
     }
     return at;
   }

@@ -67,6 +67,9 @@ public final class FileWrites implements LeaseUser {
   /** Whether a session has ended, and with it the delegation that hid a new file from others. */
   private boolean exposed;
 
+  /** Calls that wait in {@link #syncTimes}, and would fail if the lease were lost (P33). */
+  private int timeSyncs;
+
   /**
    * @param busy the files that have operations: this one adds itself
    */
@@ -497,13 +500,23 @@ public final class FileWrites implements LeaseUser {
       members.run();
       return;
     }
-    tellOwn(
-        told -> {
-          if (told) {
+    syncTimes(
+        code -> {
+          if (code.isOk()) {
             members.run();
           } else {
-            then.accept(shared.session().doubt());
+            then.accept(code);
           }
+        });
+  }
+
+  /** Internal. Calls {@code then} with OK when the master has the times. */
+  public void syncTimes(Consumer<ErrorCode> then) {
+    timeSyncs++;
+    tellOwn(
+        told -> {
+          timeSyncs--;
+          then.accept(told ? ErrorCode.OK : shared.session().doubt());
         });
   }
 
@@ -550,7 +563,7 @@ public final class FileWrites implements LeaseUser {
   private final class Kept implements KeptWork {
     @Override
     public boolean exists() {
-      return unleased != null || hasUnsent();
+      return unleased != null || hasUnsent() || timeSyncs > 0;
     }
 
     private boolean hasUnsent() {
