@@ -220,8 +220,9 @@ public final class NameHistory {
         token.register.read(token.number(sight.place), sight.startNs, sight.endNs);
       }
     }
-    absent(tokens, violations);
+    // First, because the final place also shows how long a name has existed.
     ends(tokens, violations);
+    absent(tokens, violations);
     tokens.forEach(
         (name, token) -> {
           String problem = token.register.problem();
