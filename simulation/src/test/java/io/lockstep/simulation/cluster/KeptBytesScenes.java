@@ -113,10 +113,7 @@ final class KeptBytesScenes extends ReturnStage {
       case SYNCED_APPEND -> write(Files.APPEND, "d", true);
       case TRUNCATE -> change(new AttributeChange().size(1));
       case ALLOCATE -> files.allocate(handle, 0, 10, false, false, false);
-      case CHOOSE_TIME -> {
-        write(0, "d", false);
-        change(new AttributeChange().mtime(CHOSEN));
-      }
+      case CHOOSE_TIME -> chooseTime();
       case PROTECT -> change(new AttributeChange().flags(new InodeFlags(0x10)));
       case GROW_LARGE -> {
         write(0, "d", false);
@@ -127,6 +124,11 @@ final class KeptBytesScenes extends ReturnStage {
       case SHRINK_LARGE -> change(new AttributeChange().size(2));
     }
     files.fsync(handle, true);
+  }
+
+  private void chooseTime() throws Outcome {
+    write(0, "d", false);
+    change(new AttributeChange().mtime(CHOSEN));
   }
 
   void waiterStaysBehindAPausedLease() {
@@ -169,7 +171,16 @@ final class KeptBytesScenes extends ReturnStage {
 
   /** The master skips or refuses what the heir repeats with the old token. */
   void reportIsFenced(Work work) {
-    CompletableFuture<?> call = expireDuring(() -> perform(work));
+    fenceReport(work, () -> perform(work));
+  }
+
+  /** No call waits for the report, so only the untold time keeps the lease. */
+  void backgroundReportIsFenced() {
+    fenceReport(Work.CHOOSE_TIME, this::chooseTime);
+  }
+
+  private void fenceReport(Work work, Applications.Task task) {
+    CompletableFuture<?> call = expireDuring(task);
     // The answer comes before the next lease.
     ignored = Request::hasAcquireLease;
     mend();
@@ -372,7 +383,7 @@ final class KeptBytesScenes extends ReturnStage {
   private CompletableFuture<?> expireDuring(Applications.Task task) {
     ignored = request -> request.hasRefreshInodes() || request.hasSetAttributes();
     CompletableFuture<?> call = start(task);
-    pass(1);
+    pass(2);
     expire();
     return call;
   }

@@ -19,6 +19,7 @@ class KeptBytesTest {
     LOST_ANSWER(KeptBytesScenes::appendHasArrivedWithoutAnAnswer),
     READERS(KeptBytesScenes::readersAndSnapshotsCostNothing),
     CHOSEN_TIME(it -> it.reportIsFenced(Work.CHOOSE_TIME)),
+    UNSYNCED_TIME(KeptBytesScenes::backgroundReportIsFenced),
     TRUNCATION(it -> it.reportIsFenced(Work.TRUNCATE)),
     PIECES(it -> it.interrupt(Work.ACROSS_PIECES, Outage.CUT_OFF, 0, false)),
     OLD_REQUEST(KeptBytesScenes::oldRequestMeetsANewLease),
@@ -70,7 +71,7 @@ class KeptBytesTest {
     SHOWS_THE_SETTLED_SIZE(
         Scene.READERS, "replication.writes.SizeOwner", "lease.isSuspended()", "false"),
     TRUSTS_A_SKIPPED_REPORT(
-        Scene.CHOSEN_TIME, "replication.writes.Refresher", "&& !sent.paused.getAsBoolean()", ""),
+        Scene.UNSYNCED_TIME, "replication.writes.Refresher", "&& !sent.paused.getAsBoolean()", ""),
     FAILS_A_FENCED_CHANGE(
         Scene.TRUNCATION, "replication.writes.Refresher", "&& paused.getAsBoolean()", "&& false"),
     OWN_SEGMENT_IS_FOREIGN(
