@@ -76,9 +76,6 @@ record Recipe(
 
   private static final int OUTAGE_ROUNDS = 3;
 
-  /** From this seed on, the leader records events, as a real one does. */
-  private static final long FIRST_HISTORY = 1_798_800_000_000L;
-
   /** From this seed on, snapshots are checked after a restore. */
   private static final long FIRST_SNAPSHOT_RESTORE = 1_798_810_000_000L;
 
@@ -494,15 +491,11 @@ record Recipe(
     if (agenda.drills().contains(Drill.BUSY_RESTORES)) {
       variants.with(variants.timing().withStamps());
     }
-    if (seed >= FIRST_HISTORY) {
-      variants.withHistory();
-    }
+
     if (seed >= FIRST_PREFETCHES && new SplittableRandom(seed).nextBoolean()) {
       variants.withPrefetches();
     }
-    if (seed >= FIRST_GUARDED) {
-      variants.withGuardedLogs();
-    }
+
     if (agenda.drills().contains(Drill.OLD_LOGS)) {
       variants.with(variants.timing().withStamps());
     }

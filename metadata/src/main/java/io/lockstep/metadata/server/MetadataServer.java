@@ -275,15 +275,25 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
    * The handler of all requests of a master's process. Call before the start.
    *
    * @param routes those of the process besides this master and its lockd
-   * @param history whether this master records events
    */
+  public LeaderGate serving(LockdServer lockd, RequestRouter.Builder routes) {
+    return gating(confining(keepingHistory(routing(lockd, routes))));
+  }
+
+  /**
+   * @deprecated a master always records events: use {@link #serving(LockdServer,
+   *     RequestRouter.Builder)}
+   */
+  @Deprecated
   public LeaderGate serving(LockdServer lockd, RequestRouter.Builder routes, boolean history) {
-    RequestHandler all =
-        routes
-            .route(lockd.observing(this), CLIENT_KINDS)
-            .route(lockd, LockdServer.CLIENT_KINDS)
-            .build();
-    return gating(confining(history ? keepingHistory(all) : all));
+    return history ? serving(lockd, routes) : gating(confining(routing(lockd, routes)));
+  }
+
+  private RequestHandler routing(LockdServer lockd, RequestRouter.Builder routes) {
+    return routes
+        .route(lockd.observing(this), CLIENT_KINDS)
+        .route(lockd, LockdServer.CLIENT_KINDS)
+        .build();
   }
 
   /** Wraps the handler of all requests of this process, so that only a leader answers. */

@@ -6,6 +6,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.simulation.disk.SimDisk;
+import io.lockstep.simulation.world.Chance;
 import io.lockstep.simulation.world.Fibers;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
@@ -38,7 +39,7 @@ public final class Cluster implements AutoCloseable {
 
   private final VirtualTime time = new VirtualTime();
   private final Fibers fibers = new Fibers();
-  private final Random random;
+  private final Chance chance;
   private final SimNetwork network;
   private final MasterNodes masters;
   private final List<StorageNode> storages = new ArrayList<>();
@@ -56,17 +57,20 @@ public final class Cluster implements AutoCloseable {
   }
 
   public Cluster(long seed, int masterCount, int storageCount, int mountCount, Variants variants) {
-    this.random = new Random(seed);
+    this.chance = new Chance(seed);
     this.variants = variants;
-    this.network = new SimNetwork(time, fork(), variants.lines);
-    this.masters = new MasterNodes(masterCount, this::newHost, network, this::fork, variants);
+    this.network = new SimNetwork(time, chance.stream("network"), variants.lines);
+    this.masters = new MasterNodes(masterCount, this::newHost, network, chance, variants);
     for (int i = 1; i <= storageCount; i++) {
       SimHost host = newHost("storage" + i);
-      SimDisk disk = new SimDisk(time, host, fork());
-      storages.add(new StorageNode(host, network, disk, fork(), variants, masters, i));
+      SimDisk disk = new SimDisk(time, host, chance.of(host.name()).stream("disk"));
+      Random random = chance.stream(host.name());
+      storages.add(new StorageNode(host, network, disk, random, variants, masters, i));
     }
     for (int i = 1; i <= mountCount; i++) {
-      mounts.add(new MountNode(newHost("mount" + i), network, fibers, fork(), variants, masters));
+      SimHost host = newHost("mount" + i);
+      mounts.add(
+          new MountNode(host, network, fibers, chance.stream(host.name()), variants, masters));
     }
     this.people = newHost("people");
     this.admin = outside(Role.ADMIN);
@@ -77,12 +81,8 @@ public final class Cluster implements AutoCloseable {
     return network.peers(new SimNetwork.Who(people, role, () -> 0, null, 0, (address, push) -> {}));
   }
 
-  private Random fork() {
-    return new Random(random.nextLong());
-  }
-
   private SimHost newHost(String name) {
-    return new SimHost(time, name, fork());
+    return new SimHost(time, name, chance.of(name).stream("host"));
   }
 
   public VirtualTime time() {

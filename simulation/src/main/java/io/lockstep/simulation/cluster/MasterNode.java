@@ -162,14 +162,12 @@ public final class MasterNode {
               agents,
               events -> {
                 running = new ModelLog(host, random, CLUSTER, log, events, address, others);
-                if (variants.guardsLogs) {
-                  running.askAtStart(peers);
-                }
+                running.askAtStart(peers);
                 return variants.log.apply(running);
               },
               variants.keeperRules,
               this::onFailure);
-      LeaderGate gate = metadata.serving(lockd, RequestRouter.builder(), variants.history);
+      LeaderGate gate = metadata.serving(lockd, RequestRouter.builder());
       network.listen(host, Role.MASTER, address, variants.handlers.wrap(host.name(), gate));
       metadata.announce(address);
       metadata.start();

@@ -7,6 +7,7 @@ import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.simulation.world.Chance;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.Replies;
@@ -19,10 +20,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Random;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +45,7 @@ public final class MasterNodes {
       int count,
       Function<String, SimHost> hosts,
       SimNetwork network,
-      Supplier<Random> chance,
+      Chance chance,
       Variants variants) {
     this.network = network;
     for (int i = 1; i <= count; i++) {
@@ -60,7 +59,12 @@ public final class MasterNodes {
       }
       nodes.add(
           new MasterNode(
-              host, network, chance.get(), variants, address, new Way(host, List.copyOf(others))));
+              host,
+              network,
+              chance.stream(host.name()),
+              variants,
+              address,
+              new Way(host, List.copyOf(others))));
     }
   }
 

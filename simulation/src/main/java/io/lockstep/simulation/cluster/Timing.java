@@ -10,13 +10,13 @@ import java.util.random.RandomGenerator;
  * The timeouts and delays of a simulated cluster. No promise may depend on them. Immutable.
  *
  * @param servers those of masters and storage daemons
- * @param stampNs between two stamps (P30). Runs in which no directory goes back save their cost
+ * @param stampNs between two stamps (P30)
  */
 public record Timing(Times servers, ReplicationOptions mounts, long stampNs) {
   public static final Timing USUAL = new Timing(Times.DEFAULT, ReplicationOptions.DEFAULT);
 
   public Timing(Times servers, ReplicationOptions mounts) {
-    this(servers, mounts, TimeUnit.DAYS.toNanos(365));
+    this(servers, mounts, KeeperTimes.DEFAULT.stampNs());
   }
 
   /** With stamps as often as in production. */

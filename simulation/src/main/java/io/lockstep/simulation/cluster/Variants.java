@@ -53,15 +53,13 @@ public final class Variants {
   int firstLevel = FeatureLevel.HIGHEST;
   Times mountTimes = Times.DEFAULT;
   Timing timing = Timing.USUAL;
-  boolean patient;
-  IntFunction<LayerRules> layers = SimLayerRules::new;
+  boolean patient = true;
+  IntFunction<LayerRules> layers = blocks -> new SimLayerRules(blocks, InlineLimits.PRODUCTION);
   LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
   private boolean tinySets;
   private boolean moves;
-  boolean history;
-  boolean guardsLogs;
-  boolean prefetches;
+  boolean prefetches = true;
 
   /** 0 = as in production. */
   private long segmentBytes;
@@ -69,7 +67,7 @@ public final class Variants {
   private PlacementRules placement = PlacementRules.PRODUCTION;
 
   /** Null = the mounts answer no change themselves. */
-  @Nullable BehindRules behind;
+  @Nullable BehindRules behind = BehindRules.PRODUCTION;
 
   LeaseWatcher leases = mount -> EagerLockHooks.PRODUCTION;
   UnaryOperator<EagerLockHooks> hooks = UnaryOperator.identity();
@@ -126,7 +124,7 @@ public final class Variants {
 
   private Variants() {}
 
-  /** All parts as in production. */
+  /** All parts and settings as users get them. A test that needs another setting says so. */
   public static Variants production() {
     return new Variants();
   }
@@ -137,21 +135,36 @@ public final class Variants {
     return this;
   }
 
+  /** The disk agents do all reads themselves, as they do for bytes in the kernel's cache. */
+  public Variants withoutPrefetches() {
+    prefetches = false;
+    return this;
+  }
+
+  /** Each object is a file from its first byte, as on a daemon that has no room for more rows. */
+  public Variants withoutInline() {
+    return withInline(() -> InlineLimits.NO_ROOM);
+  }
+
   /** Small objects begin as rows (P35). Each run of a daemon asks for its limits. */
   public Variants withInline(Supplier<InlineLimits> limits) {
     layers = blocks -> new SimLayerRules(blocks, limits.get());
     return this;
   }
 
-  /** The leader records events. That changes the events of a seed. */
+  /**
+   * @deprecated the leader always records events
+   */
+  @Deprecated
   public Variants withHistory() {
-    history = true;
     return this;
   }
 
-  /** Masters look out for old logs, as real ones do (P30). That changes the events of a seed. */
+  /**
+   * @deprecated masters always look out for old logs (P30)
+   */
+  @Deprecated
   public Variants withGuardedLogs() {
-    guardsLogs = true;
     return this;
   }
 
@@ -258,6 +271,12 @@ public final class Variants {
     return this;
   }
 
+  /** Calls fail at a deadline, as with the mount option {@code timeout}. */
+  public Variants withCallTimeouts() {
+    patient = false;
+    return this;
+  }
+
   /** The deadlines inside mounts are shorter than most outages. */
   public Variants withShortDeadlines() {
     return withMountTimes(mountTimes.withOperationNs(TimeUnit.SECONDS.toNanos(5)));
@@ -300,6 +319,12 @@ public final class Variants {
   /** The same with the rules of production, unless others are set. */
   public Variants withNamesBehind() {
     return behind == null ? with(BehindRules.PRODUCTION) : this;
+  }
+
+  /** The masters answer each change of a name, as with the mount option {@code names=sync}. */
+  public Variants withNamesSync() {
+    behind = null;
+    return this;
   }
 
   public Variants with(CoherenceRules rules) {

@@ -31,14 +31,8 @@ class EventsTest {
   void start() {
     cluster =
         new Cluster(
-            1,
-            3,
-            4,
-            1,
-            Variants.production()
-                .withHistory()
-                .with(Timing.USUAL.withStamps())
-                .withLog(log -> Mutants.changing(log, this::tamper)));
+            1, 3, 4, 1, Variants.production().withLog(log -> Mutants.changing(log, this::tamper)));
+
     cluster.start(3);
     setClocks(0);
     pass(2);

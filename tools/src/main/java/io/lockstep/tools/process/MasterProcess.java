@@ -114,7 +114,7 @@ public final class MasterProcess {
     MountActivity mounts = new MountActivity(SystemClock.INSTANCE);
     RequestRouter.Builder routes =
         RequestRouter.builder().route(mounts, Set.of(BodyCase.LIST_ACTIVITY));
-    LeaderGate gate = metadata.serving(lockd, routes, /* history= */ true);
+    LeaderGate gate = metadata.serving(lockd, routes);
     CountingHandler counted = new CountingHandler(gate, new RequestTallies(), mounts);
     Listener listener =
         Listener.start(place, settings.data(), credentials, identity, new LongReplies(counted));
