@@ -10,7 +10,7 @@ soak_options=(-DexcludedGroups=none
   # Seeds that the gate has fixed, so that a commit has one verdict.
   -Dchance="$(date +%s)")
 
-part_names=() chosen_parts=()
+part_names=() chosen_parts=() turn=''
 declare -A part_minutes=() part_words=()
 
 read_parts() {
@@ -35,12 +35,38 @@ check_parts() {
   done
 }
 
-# choose_parts [PART | -DNAME=VALUE]...: sets chosen_parts; all, if none is named.
+turn_file() { echo "${XDG_STATE_HOME:-$HOME/.local/state}/lockstep/soak-turn"; }
+
+# next_part SECONDS: prints the part after the one that last had its turn on this machine. Without such a record, the hour chooses.
+next_part() {
+  local last index count=${#part_names[@]} cycle
+  last=$(cat "$(turn_file)" 2>/dev/null) || true
+  for index in "${!part_names[@]}"; do
+    if [[ ${part_names[index]} == "$last" ]]; then echo "${part_names[(index + 1) % count]}"; return; fi
+  done
+  # The cycle is a prime number of hours. In a cycle of 40, a daily run would only ever meet five parts.
+  cycle=$count
+  until [[ $(factor "$cycle") == "$cycle: $cycle" ]]; do cycle=$((cycle + 1)); done
+  echo "${part_names[$1 / 3600 % cycle % count]}"
+}
+
+# Called before anything is installed or run, so that a part which fails, is killed or cannot run here does not block the others.
+take_turn() {
+  [[ -n $turn ]] || return 0
+  say "the next part of the soak is $turn, about ${part_minutes[$turn]} min; to repeat it: ./verify --soak $turn"
+  mkdir -p "$(dirname "$(turn_file)")"
+  echo "$turn" >"$(turn_file)"
+}
+
+# choose_parts [next | PART | -DNAME=VALUE]...: sets chosen_parts; all, if none is named.
 choose_parts() {
   local word name
   for word; do
     if [[ $word == -D*=* ]]; then
       soak_options+=("$word")
+    elif [[ $word == next ]]; then
+      turn=$(next_part "$EPOCHSECONDS")
+      chosen_parts+=("$turn")
     elif [[ -n $word && -n ${part_words[$word]:-} ]]; then
       chosen_parts+=("$word")
     else

@@ -1,0 +1,36 @@
+# shellcheck shell=bash
+# Remembers the commits that passed the static checks, so that the gate checks only what has changed since. Sourced by verify.
+: "${top:?}"
+
+# An unpacked archive of the sources may lie inside another repository.
+own_git() { [[ -e $top/.git ]] && git -C "$top" "$@" 2>/dev/null; }
+
+# One commit on each line. The work trees of a clone share this file.
+checked_file() { echo "$(own_git rev-parse --path-format=absolute --git-common-dir)/lockstep-checked"; }
+
+# Each release has passed, and its stored cluster is named after its commit.
+passed_commits() {
+  basename -s .tar.xz "$top"/tools/src/test/releases/*.tar.xz
+  grep -sxE '[0-9a-f]{40,}' "$(checked_file)" || true
+}
+
+# Reads a pom.xml, and prints the versions and options of Error Prone and of the formatter.
+check_settings() { sed -nE '/errorprone|error_prone|-Xep|google-java-format/p; /spotless-maven-plugin/,/<\/plugin>/p'; }
+
+# Prints the newest ancestor of HEAD that has passed, unless the settings of the checks have changed since.
+# Any other commit would not do: the formatter compares with the merge base, which may never have passed.
+last_checked() {
+  local commit
+  commit=$(grep -m1 -f <(passed_commits | sed 's/^/^/') <(own_git rev-list --topo-order HEAD)) || return 0
+  [[ $(own_git show "$commit:pom.xml" | check_settings) != "$(check_settings <"$top/pom.xml")" ]] || echo "$commit"
+}
+
+# Prints HEAD, unless the work tree differs from it.
+clean_head() {
+  local changes
+  changes=$(own_git status --porcelain --untracked-files=normal) && [[ -z $changes ]] || return 0
+  own_git rev-parse HEAD
+}
+
+# remember_checked COMMIT: takes what clean_head printed before the checks. They say nothing about a commit if they saw other files.
+remember_checked() { [[ -z $1 || $1 != "$(clean_head)" ]] || echo "$1" >>"$(checked_file)"; }
