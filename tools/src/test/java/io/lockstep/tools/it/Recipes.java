@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Matcher;
@@ -23,7 +24,8 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * Ties tests to the table of failures on a page of the manual. A test can type only the commands of
- * its row, and fails unless it has typed them all. Confined to the thread of the tests.
+ * its row, and of the numbered steps on that page to which the row links. It fails unless it has
+ * typed them all. Confined to the thread of the tests.
  */
 final class Recipes implements BeforeEachCallback, AfterEachCallback {
   /** A test of the row that begins with this text. */
@@ -34,6 +36,7 @@ final class Recipes implements BeforeEachCallback, AfterEachCallback {
   }
 
   private static final Pattern CODE = Pattern.compile("`([^`]+)`");
+  private static final Pattern STEP = Pattern.compile("\\d+\\. ");
   private static final Pattern PLACEHOLDER = Pattern.compile("(?<= )[A-Z]\\S+");
 
   private final Path page;
@@ -54,16 +57,31 @@ final class Recipes implements BeforeEachCallback, AfterEachCallback {
         .collect(Collectors.toMap(cells -> cells[1].trim(), cells -> cells[cells.length - 2]));
   }
 
+  /** The commands that the test of this row has to type. */
+  List<String> commandsOf(String row) throws IOException {
+    String cell = rows().get(row);
+    StringBuilder text = new StringBuilder(cell);
+    boolean linked = false;
+    for (String line : Files.readAllLines(page)) {
+      if (line.startsWith("#")) {
+        String anchor = line.replaceFirst("#+ ", "#").replace(' ', '-').toLowerCase(Locale.ROOT);
+        linked = cell.contains("(" + anchor + ")");
+      } else if (linked && STEP.matcher(line).lookingAt()) {
+        text.append(line);
+      }
+    }
+    return CODE.matcher(text)
+        .results()
+        .map(code -> code.group(1))
+        .filter(code -> !code.startsWith("-") && !code.equals(ClusterCase.VOLUME))
+        .toList();
+  }
+
   @Override
   public void beforeEach(ExtensionContext context) throws IOException {
     String row = context.getRequiredTestMethod().getAnnotation(Row.class).value();
     System.out.println("---- " + row);
-    commands =
-        CODE.matcher(rows().get(row))
-            .results()
-            .map(code -> code.group(1))
-            .filter(code -> !code.startsWith("-") && !code.equals(ClusterCase.VOLUME))
-            .toList();
+    commands = commandsOf(row);
     typed.clear();
   }
 

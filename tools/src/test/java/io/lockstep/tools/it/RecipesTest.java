@@ -18,6 +18,20 @@ class RecipesTest {
         .hasSameElementsAs(MachineRecipesIT.RECIPES.rows().keySet());
   }
 
+  @Test
+  void rowIncludesTheStepsThatItLinksTo() throws IOException {
+    assertThat(MachineRecipesIT.RECIPES.commandsOf("A machine or its disk is lost for good."))
+        .containsExactly(
+            "cluster token",
+            "join TOKEN",
+            "storage remove --gone MACHINE",
+            "master remove MACHINE",
+            "client revoke MACHINE",
+            "master add");
+    assertThat(MachineRecipesIT.RECIPES.commandsOf("Clocks differ."))
+        .containsExactly("cluster status");
+  }
+
   private static List<String> tested(Class<?> tests) {
     return Stream.of(tests.getDeclaredMethods())
         .map(method -> method.getAnnotation(Recipes.Row.class))
