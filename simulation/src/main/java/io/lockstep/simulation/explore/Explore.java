@@ -19,10 +19,11 @@ import picocli.CommandLine.Spec;
 /** The command {@code lockstep explore eager-lock}. Confined to the main thread. */
 @Command(
     description = {
-      "Tries every order of events of the eager lock of a file at one mount, with lockd and another "
-          + "mount around it, and shows the shortest way to each violation.",
-      "Writers only, and, for ours, fewer of them with a reader, an upgrade and a "
-          + "write-back buffer; or as many of each as is said.",
+      "Tries every order of events for the eager lock, with which the calls of one mount share"
+          + " the lease on a file. Shows the shortest way to each violation.",
+      "The model includes lockd and a competing mount. By default, it has only writers. For the"
+          + " variant lockstep, a second search then mixes fewer writers with a reader and a"
+          + " write-back buffer.",
       "Exit code 0: nothing violated in any state; 1: violated; 2: misuse. The last "
           + "line is the verdict."
     },
@@ -48,7 +49,7 @@ public final class Explore implements Callable<Integer> {
       names = "--writers",
       paramLabel = "N",
       defaultValue = "4",
-      description = "1 to 4 (default: ${DEFAULT-VALUE})")
+      description = "number of writers: 1 to 4 (default: ${DEFAULT-VALUE})")
   private int writers;
 
   @Option(
@@ -56,7 +57,7 @@ public final class Explore implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "0",
       description =
-          "0 to 2 (default: ${DEFAULT-VALUE}); not those of AFR, whose reads take no lock")
+          "number of readers: 0 to 2 (default: ${DEFAULT-VALUE}); not for the afr variants, whose reads take no lock")
   private int readers;
 
   @Option(
@@ -64,15 +65,14 @@ public final class Explore implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "0",
       description =
-          "write-back buffers that own the lease until they are told: 0 to 2 (default:"
-              + " ${DEFAULT-VALUE})")
+          "write-back buffers, which keep the lease until asked for it: 0 to 2 (default: ${DEFAULT-VALUE})")
   private int buffers;
 
   @Option(
       names = "--flushes",
       paramLabel = "N",
       defaultValue = "2",
-      description = "0 to 2 (default: ${DEFAULT-VALUE})")
+      description = "number of flushes: 0 to 2 (default: ${DEFAULT-VALUE})")
   private int flushes;
 
   @Option(
@@ -87,14 +87,15 @@ public final class Explore implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "1",
       description =
-          "of a write, of the lease, or of an answer of lockd: 0 to 2 (default: ${DEFAULT-VALUE})")
+          "how often a write, the lease or an answer of lockd fails: 0 to 2 (default: ${DEFAULT-VALUE})")
   private int failures;
 
   @Option(
       names = "--epochs",
       paramLabel = "N",
       defaultValue = "1",
-      description = "changes of the configuration: 0 to 2 (default: ${DEFAULT-VALUE})")
+      description =
+          "how often the replica set's configuration changes: 0 to 2 (default: ${DEFAULT-VALUE})")
   private int epochs;
 
   @Option(

@@ -37,7 +37,7 @@ final class ExploreOutage implements Callable<Integer> {
       names = "--faults",
       paramLabel = "N",
       defaultValue = "3",
-      description = "0 to " + FAULTS_MAX + " (default: ${DEFAULT-VALUE})")
+      description = "number of faults: 0 to " + FAULTS_MAX + " (default: ${DEFAULT-VALUE})")
   private int faults;
 
   @Option(

@@ -30,28 +30,39 @@ final class ExploreRepair implements Callable<Integer> {
       names = "--variant",
       paramLabel = "NAME",
       description =
-          "${COMPLETION-CANDIDATES}. The first is the default; the others have wrong rows")
+          "${COMPLETION-CANDIDATES}. The first is the default; each other one has a deliberate bug"
+              + " in the repair tables")
   private RepairVariant variant = RepairVariant.LOCKSTEP;
 
-  @Option(names = "--members", paramLabel = "N", description = "2 or 3 (default: 3)")
+  @Option(
+      names = "--members",
+      paramLabel = "N",
+      description = "number of replicas: 2 or 3 (default: 3)")
   private int members = 3;
 
   @Option(
       names = "--healing",
-      description = "begin with a member that has just returned, which costs no fault")
+      description =
+          "begin with a replica that has just returned; this does not count towards --faults")
   private boolean healing;
 
-  @Option(names = "--changes", paramLabel = "N", description = "1 to 4 (default: 1)")
+  @Option(
+      names = "--changes",
+      paramLabel = "N",
+      description = "number of changes to the file: 1 to 4 (default: 1)")
   private int changes = 1;
 
-  @Option(names = "--faults", paramLabel = "N", description = "0 to 4 (default: 1)")
+  @Option(
+      names = "--faults",
+      paramLabel = "N",
+      description = "number of faults: 0 to 4 (default: 1)")
   private int faults = 1;
 
   @Option(
       names = "--kinds",
       paramLabel = "KIND",
       split = ",",
-      description = "of faults: ${COMPLETION-CANDIDATES} (default: all)")
+      description = "kinds of faults to try: ${COMPLETION-CANDIDATES} (default: all)")
   private List<RepairFault> kinds = List.of(RepairFault.values());
 
   @Option(names = "--output", paramLabel = "FORMAT", description = "table (default) or json")

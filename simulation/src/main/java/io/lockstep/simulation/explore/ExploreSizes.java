@@ -38,19 +38,20 @@ final class ExploreSizes implements Callable<Integer> {
         names = "--faults",
         paramLabel = "N",
         required = true,
-        description = "0 to " + SizeBounds.MAX)
+        description = "number of faults: 0 to " + SizeBounds.MAX)
     private int faults;
 
     @Option(
         names = "--kinds",
         paramLabel = "KIND",
         split = ",",
-        description = "of faults: ${COMPLETION-CANDIDATES} (default: all)")
+        description = "kinds of faults to try: ${COMPLETION-CANDIDATES} (default: all)")
     private List<Fault> kinds;
 
     @Option(
         names = "--patient",
-        description = "mounts keep their work when a lease ends, and take it anew")
+        description =
+            "mounts keep their unsent work when a lease ends, and ask for the lease again")
     private boolean patient;
   }
 

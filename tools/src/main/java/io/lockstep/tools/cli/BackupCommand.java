@@ -56,8 +56,8 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "backup",
     description = {
-      "Backups outside the cluster: create, list, check, restore, run, unwatch.",
-      "restic stores them, encrypted and incremental, in a directory or in S3."
+      "Backs up volumes outside the cluster, and restores them.",
+      "restic stores the backups, encrypted and incremental, in a target: a directory or an S3 bucket."
     },
     subcommands = {
       BackupCommand.Create.class,
@@ -107,8 +107,9 @@ final class BackupCommand extends CommandGroup {
   @Command(
       name = "create",
       description = {
-        "Backs up a volume that is in use, from a snapshot. Reads only the files that have changed.",
-        "With --keep options, it then removes this volume's backups that none of them keeps."
+        "Backs up a volume from a snapshot. The volume can stay in use.",
+        "Only files that have changed since the last backup are read. With any --keep option, the"
+            + " command then deletes each backup of this volume in the target that no such option keeps."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep backup create photos --to /mnt/usb/lockstep --keep-last 7"})
@@ -132,22 +133,31 @@ final class BackupCommand extends CommandGroup {
     @Option(names = "--keep-last", paramLabel = "N", description = "keep the newest N backups")
     private Integer last;
 
-    @Option(names = "--keep-hourly", paramLabel = "N", description = "keep one for each of N hours")
+    @Option(
+        names = "--keep-hourly",
+        paramLabel = "N",
+        description = "keep the last N hourly backups")
     private Integer hourly;
 
-    @Option(names = "--keep-daily", paramLabel = "N", description = "keep one for each of N days")
+    @Option(names = "--keep-daily", paramLabel = "N", description = "keep the last N daily backups")
     private Integer daily;
 
-    @Option(names = "--keep-weekly", paramLabel = "N", description = "keep one for each of N weeks")
+    @Option(
+        names = "--keep-weekly",
+        paramLabel = "N",
+        description = "keep the last N weekly backups")
     private Integer weekly;
 
     @Option(
         names = "--keep-monthly",
         paramLabel = "N",
-        description = "keep one for each of N months")
+        description = "keep the last N monthly backups")
     private Integer monthly;
 
-    @Option(names = "--keep-yearly", paramLabel = "N", description = "keep one for each of N years")
+    @Option(
+        names = "--keep-yearly",
+        paramLabel = "N",
+        description = "keep the last N yearly backups")
     private Integer yearly;
 
     @Override
@@ -186,7 +196,7 @@ final class BackupCommand extends CommandGroup {
     @Parameters(
         arity = "0..1",
         paramLabel = "VOLUME",
-        description = "only of this volume",
+        description = "list only the backups of this volume",
         converter = VolumeName.Converter.class)
     private VolumeName volume;
 
@@ -232,7 +242,7 @@ final class BackupCommand extends CommandGroup {
   @Command(
       name = "restore",
       description = {
-        "Restores a backup into a new volume, which can be mounted once it is whole.",
+        "Restores a backup into a new volume, which can be mounted once the restore is complete.",
         "With --into, it restores files into a directory, and needs no cluster."
       },
       mixinStandardHelpOptions = true,
@@ -256,20 +266,20 @@ final class BackupCommand extends CommandGroup {
     @Option(
         names = "--backup",
         paramLabel = "ID",
-        description = "from backup list (default: the newest)")
+        description = "the backup to restore, as backup list shows it (default: the newest)")
     private String id = "";
 
     @Option(
         names = "--as",
         paramLabel = "NAME",
-        description = "of the new volume (default: the same)",
+        description = "name of the new volume (default: VOLUME)",
         converter = VolumeName.Converter.class)
     private VolumeName as;
 
     @Option(
         names = "--replicas",
         paramLabel = "N",
-        description = "of the new volume (default: " + REPLICAS + ")")
+        description = "number of replicas of the new volume (default: " + REPLICAS + ")")
     private Integer replicas;
 
     @Option(
@@ -336,7 +346,9 @@ final class BackupCommand extends CommandGroup {
       name = "run",
       description = {
         "Makes the scheduled backups that are due, checks a part of each target, and removes old backups.",
-        "lockstep-backup.timer calls this. A job has the keys volume, every, and the options of backup create."
+        "lockstep-backup.timer runs this command. Each job is a YAML file with the keys volume,"
+            + " to and every (the interval, by default 1d). It may also have password-file,"
+            + " credentials-file, and the keep options of backup create."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep backup run /etc/lockstep/backup.d/photos.yaml"})
@@ -428,7 +440,7 @@ final class BackupCommand extends CommandGroup {
         names = "--to",
         paramLabel = "TARGET",
         required = true,
-        description = "as volume info shows it")
+        description = "the target, as volume info shows it")
     private String target;
 
     @Override

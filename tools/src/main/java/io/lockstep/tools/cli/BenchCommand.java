@@ -15,13 +15,15 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "bench",
     description = {
-      "Measures a mounted directory, of any filesystem.",
+      "Measures the speed of any mounted filesystem.",
       "Runs tools/bench/fsbench, which needs python3 and fio. Exit code: that of fsbench."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep bench ~/lockstep --label lockstep --json lockstep.json"})
 final class BenchCommand implements Callable<Integer> {
-  @Parameters(paramLabel = "DIR", description = "left as it was found")
+  @Parameters(
+      paramLabel = "DIR",
+      description = "the directory to work in; the test files are removed afterwards")
   private Path directory;
 
   @Option(
@@ -32,19 +34,27 @@ final class BenchCommand implements Callable<Integer> {
 
   @Option(
       names = "--counts",
-      description = "also show what one operation costs this machine; run nothing else meanwhile")
+      description =
+          "also count TCP segments, disk flushes, context switches and CPU time per operation; run"
+              + " nothing else on this machine meanwhile")
   private boolean counts;
 
-  @Option(names = "--label", paramLabel = "NAME", description = "in the output")
+  @Option(names = "--label", paramLabel = "NAME", description = "name of this run in the output")
   private String label;
 
-  @Option(names = "--only", paramLabel = "W1,W2", description = "only these workloads")
+  @Option(names = "--only", paramLabel = "W1,W2", description = "run only these workloads")
   private String only;
 
-  @Option(names = "--scale", paramLabel = "F", description = "of all sizes (default: 1.0)")
+  @Option(
+      names = "--scale",
+      paramLabel = "F",
+      description = "multiply the size of each workload by F (default: 1.0)")
   private Double scale;
 
-  @Option(names = "--json", paramLabel = "FILE", description = "the figures for fsbench --compare")
+  @Option(
+      names = "--json",
+      paramLabel = "FILE",
+      description = "also write the results to this file, for fsbench --compare")
   private Path json;
 
   @Override

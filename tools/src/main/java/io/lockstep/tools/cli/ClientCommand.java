@@ -35,7 +35,7 @@ import picocli.CommandLine.Spec;
 /** {@code lockstep client ...}. Confined to the main thread. */
 @Command(
     name = "client",
-    description = "Machines that only mount volumes: add, list, revoke.",
+    description = "Manages clients: machines that only mount volumes.",
     subcommands = {
       ClientCommand.Add.class,
       ClientCommand.ListAll.class,
@@ -99,7 +99,7 @@ final class ClientCommand extends CommandGroup {
       name = "add",
       description = {
         "Prints the command that lets another machine mount volumes of this cluster.",
-        "The command contains a secret, and works once."
+        "The printed command contains a secret. It works once, within 24 hours."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep client add laptop --volume photos --read-only"})
@@ -109,23 +109,24 @@ final class ClientCommand extends CommandGroup {
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;
 
-    @Parameters(paramLabel = "NAME", description = "of the client, which no other has")
+    @Parameters(paramLabel = "NAME", description = "a unique name for the client")
     private String name;
 
     @Option(
         names = "--volume",
         paramLabel = "NAME",
-        description = "only this volume (default: all)",
+        description = "let the client mount only this volume (default: all)",
         converter = VolumeName.Converter.class)
     private VolumeName volume;
 
-    @Option(names = "--read-only", description = "it may read, and change nothing")
+    @Option(names = "--read-only", description = "let the client only read")
     private boolean readOnly;
 
     @Option(
         names = "--provisioner",
         description =
-            "print a lasting token for the Kubernetes driver, which makes volumes and reaches only those")
+            "print a token for the Kubernetes driver instead. It does not expire, and lets the driver"
+                + " create volumes and use those that it owns.")
     private boolean provisioner;
 
     /** What JSON shows. Immutable. */
@@ -232,12 +233,12 @@ final class ClientCommand extends CommandGroup {
 
     @Parameters(
         paramLabel = "NAME",
-        description = "of the client, or of a lost machine that was removed")
+        description = "name of the client, or of a lost machine that was removed")
     private String name;
 
     @Option(
         names = "--force",
-        description = "also a machine of the cluster, or a name that it does not know")
+        description = "revoke even a machine that is still part of the cluster, or an unknown name")
     private boolean force;
 
     @Override

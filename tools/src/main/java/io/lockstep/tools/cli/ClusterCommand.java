@@ -38,7 +38,7 @@ import picocli.CommandLine.Mixin;
 /** {@code lockstep cluster ...}. Confined to the main thread. */
 @Command(
     name = "cluster",
-    description = "The cluster as a whole, and the part of this machine in it.",
+    description = "Creates and manages a cluster; starts and stops its daemons.",
     subcommands = {
       ClusterCommand.Status.class,
       RepairCommand.Settings.class,
@@ -62,7 +62,7 @@ final class ClusterCommand extends CommandGroup {
   @Command(
       name = "status",
       description = {
-        "Shows the master, the storage daemons, the volumes and the mounts.",
+        "Shows the masters, the storage daemons, the volumes and the mounts.",
         "Exit code 0 if every process answers, no disk is full and all replicas are clean, 1 otherwise."
       },
       mixinStandardHelpOptions = true,

@@ -52,25 +52,28 @@ public final class ConsoleCommand implements Callable<Integer> {
   @Option(
       names = "--listen",
       paramLabel = "[HOST:]PORT",
-      description = "any host but loopback needs TLS (default: 127.0.0.1:14230, or a free port)")
+      description =
+          "the address to listen on; any host but loopback needs TLS (default: 127.0.0.1:14230, or"
+              + " a free port if that is taken)")
   private String listen;
 
   @Option(
       names = "--url",
       paramLabel = "URL",
-      description = "where browsers reach it, if that is a proxy or another name")
+      description =
+          "the URL that browsers use, if they reach the console through a proxy or by another name")
   private URI url;
 
   @Option(
       names = "--tls-cert",
       paramLabel = "FILE",
-      description = "its certificate and chain, as PEM")
+      description = "the console's TLS certificate and chain, as PEM")
   private Path certificate;
 
   @Option(
       names = "--tls-key",
       paramLabel = "FILE",
-      description = "the key of that certificate, as PEM")
+      description = "the private key for --tls-cert, as PEM")
   private Path key;
 
   @Option(
@@ -79,7 +82,9 @@ public final class ConsoleCommand implements Callable<Integer> {
           "let the page create volumes and snapshots, set quotas, scrub, drain, and pause repairs")
   private boolean allowsChanges;
 
-  @Option(names = "--stop-with-stdin", description = "stop when stdin ends without a line")
+  @Option(
+      names = "--stop-with-stdin",
+      description = "stop when stdin is closed, unless a newline was read from it first")
   private boolean stopWithStdin;
 
   @Override

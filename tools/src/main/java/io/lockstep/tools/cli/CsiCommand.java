@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
     name = "csi",
     description = {
       "Serves volumes to Kubernetes, as a CSI driver, until SIGTERM.",
-      "Its mounts outlive it."
+      "Volumes stay mounted when the driver stops."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep csi --endpoint unix:///run/lockstep/csi.sock --node-id oak"})
@@ -60,10 +60,13 @@ public final class CsiCommand implements Callable<Integer> {
       names = "--endpoint",
       paramLabel = "unix://PATH",
       required = true,
-      description = "the socket to serve")
+      description = "the socket on which the driver listens")
   private String endpoint;
 
-  @Option(names = "--node-id", paramLabel = "NAME", description = "of this node")
+  @Option(
+      names = "--node-id",
+      paramLabel = "NAME",
+      description = "name of this Kubernetes node; required, except with --only controller")
   private String nodeId = "";
 
   @Option(
@@ -75,41 +78,50 @@ public final class CsiCommand implements Callable<Integer> {
   @Option(
       names = "--token-file",
       paramLabel = "FILE",
-      description = "has the token from client add --provisioner, which names the cluster")
+      description =
+          "file with the token from client add --provisioner; replaces --master, --dir and --secret-file")
   private Path tokenFile;
 
   @Option(
       names = "--write-node-token",
       paramLabel = "FILE",
-      description = "keep a token there for the --token-file of nodes, which can only mount")
+      description =
+          "make the controller write a token to this file that only allows mounting; nodes use it"
+              + " as their --token-file")
   private Path nodeTokenFile;
 
   @Option(
       names = "--state",
       paramLabel = "DIR",
-      description = "for the records and logs of mounts (default: ~/.lockstep/csi)")
+      description = "directory for the records and logs of mounts (default: ~/.lockstep/csi)")
   private Path state;
 
   @Option(
       names = "--holder",
       paramLabel = "SOCKET",
-      description = "of the container that runs the mounts")
+      description =
+          "run the mounts in the container that listens on this socket, so that they survive a"
+              + " restart of the driver's container")
   private String holder;
 
   @Option(
       names = "--register",
       paramLabel = "SOCKET",
-      description = "to make in the kubelet's plugins_registry")
+      description =
+          "register with the kubelet by creating this socket in its plugins_registry directory")
   private String registration;
 
   @Option(
       names = "--max-volumes",
       paramLabel = "N",
       defaultValue = "32",
-      description = "that Kubernetes may put on this node (default: ${DEFAULT-VALUE})")
+      description =
+          "the most volumes that Kubernetes may put on this node (default: ${DEFAULT-VALUE})")
   private int volumesMax;
 
-  @Option(names = "--stop-with-stdin", description = "stop when stdin ends without a line")
+  @Option(
+      names = "--stop-with-stdin",
+      description = "stop when stdin is closed, unless a newline was read from it first")
   private boolean stopWithStdin;
 
   @Override

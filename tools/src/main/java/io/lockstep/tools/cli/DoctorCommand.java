@@ -30,10 +30,9 @@ import picocli.CommandLine.Option;
     name = "doctor",
     description = {
       "Finds what is wrong, and says what to do.",
-      "Looks at this machine, all processes of the cluster, disks, replicas, clocks, versions,"
-          + " and at programs that"
-          + " have waited for more than 10 s. Of mounts, it asks those of this user on this"
-          + " machine. Works without a master, too.",
+      "Checks this machine, and the cluster's processes, disks, replicas, clocks and versions."
+          + " It also reports programs that have waited for more than 10 s. It asks only your own"
+          + " mounts on this machine directly. It works even if no master answers.",
       "Exit code 0 if nothing is wrong, 1 otherwise."
     },
     mixinStandardHelpOptions = true,
@@ -42,7 +41,9 @@ final class DoctorCommand implements Callable<Integer> {
   @Mixin private ClusterOptions cluster;
   @Mixin private OutputOptions output;
 
-  @Option(names = "--no-fuse", description = "this machine or container need not be able to mount")
+  @Option(
+      names = "--no-fuse",
+      description = "do not check whether this machine or container can mount")
   private boolean storesOnly;
 
   private final List<Finding> found = new ArrayList<>();

@@ -39,7 +39,7 @@ import picocli.CommandLine.Option;
 /** {@code lockstep events}. Confined to the main thread. */
 @Command(
     name = "events",
-    description = {"Lists what has happened: failures, repairs, backups and changes by operators."},
+    description = {"Lists past failures, repairs, backups and changes by operators."},
     mixinStandardHelpOptions = true,
     footer = {
       "",
@@ -57,28 +57,34 @@ final class EventsCommand implements Callable<Integer> {
       names = "--since",
       paramLabel = "TIME",
       description =
-          "an age like 2h, or a time like yesterday (default: all; --follow: 1h; first --run: 0s)")
+          "begin at this age or time, like 2h or yesterday (default: all events; with --follow, 1h"
+              + " ago; with --run, now). Ignored once --run has saved a position.")
   private String since;
 
-  @Option(names = "--follow", description = "wait for new events; JSON has one on each line")
+  @Option(
+      names = "--follow",
+      description = "keep printing new events; as JSON, each event is one line")
   private boolean follow;
 
   @Option(
       names = "--run",
       paramLabel = "COMMAND",
-      description = "give each warning to this shell command, as JSON on its stdin")
+      description =
+          "with --follow: run this shell command for each warning, with the warning as JSON on its stdin")
   private String command;
 
   @Option(
       names = "--timeout",
       paramLabel = "TIME",
-      description = "how long COMMAND may take (default: 1min)")
+      description = "how long the command of --run may take (default: 1min)")
   private String timeout;
 
   @Option(
       names = "--state",
       paramLabel = "DIR",
-      description = "where --run keeps its position (default: below ~/.lockstep/events)")
+      description =
+          "where --run saves its position, to continue there after a restart (default: below"
+              + " ~/.lockstep/events)")
   private Path state;
 
   @Override

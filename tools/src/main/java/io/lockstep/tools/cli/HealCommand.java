@@ -30,7 +30,7 @@ import picocli.CommandLine.Mixin;
 /** {@code lockstep heal ...}. Confined to the main thread. */
 @Command(
     name = "heal",
-    description = "Replicas that are out of step: status, list, rate.",
+    description = "Shows how replicas catch up on missed writes, and sets the rate.",
     subcommands = {HealCommand.Status.class, HealListCommand.class, HealRateCommand.class},
     footer = {"", "Example: lockstep heal status --volume demo"})
 final class HealCommand extends CommandGroup {
@@ -48,15 +48,29 @@ final class HealCommand extends CommandGroup {
   @Command(
       name = "status",
       description = {
-        "Shows each member: clean, healing with its progress, waiting to be healed, verifying (its "
-            + "rebuild is read back), damaged, lost (its directory is gone), full (its disk is), "
-            + "closed (too few members are back), out of step (it "
-            + "failed, and has not come back), moving (to another disk), or away.",
-        "The members of a volume with several sets are summed up; --wide shows each.",
-        "Exit code 0 if all are clean or moving, 1 otherwise."
+        "Shows the state of each replica, and the progress of heals.",
+        "For a volume with several replica sets, it prints a summary; --wide lists each replica.",
+        "Exit code 0 if all replicas are clean or moving, and nothing is left to heal, rebuild or"
+            + " drain; 1 otherwise."
       },
       mixinStandardHelpOptions = true,
-      footer = {"", "Example: lockstep heal status --volume demo"})
+      footer = {
+        "",
+        "States of a replica:",
+        "  clean        it has missed no write",
+        "  healing      it is copying the writes that it has missed",
+        "  waiting      it will begin to heal soon",
+        "  moving       it is being filled, to replace a replica on another disk",
+        "  verifying    its blocks are being checked, for example after a rebuild",
+        "  damaged      it has bad blocks of which no replica has a good copy",
+        "  lost         its directory is gone or damaged",
+        "  full         its disk is full",
+        "  closed       all replicas of its set were away, and too few are back",
+        "  out of step  it has failed, and heals after a pause",
+        "  away         its storage daemon does not answer",
+        "",
+        "Example: lockstep heal status --volume demo"
+      })
   static final class Status implements Callable<Integer> {
     @Mixin private ClusterOptions cluster;
     @Mixin private OutputOptions output;

@@ -22,10 +22,11 @@ import picocli.CommandLine.Mixin;
 @Command(
     name = "list",
     description = {
-      "Lists the files of a volume that have marks, on each member.",
-      "DIRTY = a write may be in flight, HALF = being replaced, MISSED BY = daemons that lack "
-          + "changes which are here. Files that are being written are always among them.",
-      "Exit code 1 if a member could not be asked."
+      "Lists the files of a volume whose replicas may differ.",
+      "DIRTY: a write may be under way, which is normal for a file in use.",
+      "HALF: the repair of this copy has not finished.",
+      "MISSED BY: the storage daemons that lack changes which this copy has.",
+      "Exit code 1 if a replica could not be listed."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep heal list demo --output json"})

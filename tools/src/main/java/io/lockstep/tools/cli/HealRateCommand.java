@@ -23,9 +23,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "rate",
     description = {
-      "Shows or changes how much each storage daemon reads and copies in a second while it heals or "
-          + "is rebuilt.",
-      "Running heals follow within seconds."
+      "Shows or sets the speed limit for heals, rebuilds and moves.",
+      "The limit is the most that each storage daemon compares and copies in a second. A new"
+          + " limit applies to running heals within seconds."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep heal rate 200MiB"})
@@ -39,7 +39,7 @@ final class HealRateCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "RATE",
       arity = "0..1",
-      description = "such as 200MiB or 1GiB; unlimited; or default")
+      description = "bytes per second, such as 200MiB; or unlimited; or default, which is 64MiB")
   private @Nullable String rate;
 
   @Override

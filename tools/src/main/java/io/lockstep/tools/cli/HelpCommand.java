@@ -19,7 +19,10 @@ import picocli.CommandLine.UnmatchedArgumentException;
 final class HelpCommand implements Callable<Integer> {
   @Spec private CommandSpec spec;
 
-  @Parameters(paramLabel = "COMMAND", arity = "0..*", description = "its words, like volume check")
+  @Parameters(
+      paramLabel = "COMMAND",
+      arity = "0..*",
+      description = "the command to explain, like volume check")
   private List<String> words = new ArrayList<>();
 
   @Override

@@ -59,14 +59,14 @@ final class KubernetesCommand extends CommandGroup {
         names = "--backup-hours",
         paramLabel = "N",
         defaultValue = "6",
-        description = "the time between them (default: ${DEFAULT-VALUE})")
+        description = "hours between metadata backups (default: ${DEFAULT-VALUE})")
     private int hours;
 
     @Option(
         names = "--backup-keep",
         paramLabel = "N",
         defaultValue = "0",
-        description = "how many stay (default: none is made)")
+        description = "how many metadata backups to keep (default: 0, which makes none)")
     private int keep;
 
     @Override

@@ -59,7 +59,11 @@ import picocli.CommandLine.Spec;
 /** {@code lockstep lock ...}. Confined to the main thread. */
 @Command(
     name = "lock",
-    description = "Leases of mounts and locks of applications: list, dump, clear.",
+    description = {
+      "Shows leases and file locks, or frees them by force.",
+      "A lease is a mount's permission to cache a file or directory. File locks are those that"
+          + " programs take with fcntl or flock. The leading master grants both."
+    },
     subcommands = {LockCommand.Listing.class, LockCommand.Dump.class, LockCommand.Clear.class},
     footer = {"", "Example: lockstep lock list"})
 final class LockCommand extends CommandGroup {
@@ -141,10 +145,10 @@ final class LockCommand extends CommandGroup {
   @Command(
       name = "list",
       description = {
-        "Shows the leases and locks of applications that lockd has granted.",
-        "Each lease on a file that is granted, recalled or waited for, and locks by fcntl and "
-            + "flock. With --wide, also the leases on directories: names and attributes that a "
-            + "mount may answer for."
+        "Lists the leases of mounts, and the file locks of programs.",
+        "A lease is a mount's permission to cache a file or directory. The list includes leases"
+            + " that a mount waits for, or has been asked to give back. Leases on directories appear"
+            + " only with --wide."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep lock list --output json"})
@@ -168,10 +172,10 @@ final class LockCommand extends CommandGroup {
   @Command(
       name = "dump",
       description = {
-        "Shows both sides of the leases: lockd's and each mount's.",
-        "Beside what lockd has granted, the eager lock of each file at each mount: its "
-            + "state, who runs under it, who waits, whether a timer is armed or the release "
-            + "flagged. Mounts of other machines or users are named, not asked."
+        "Shows the leases as the master and the mounts see them, to debug a hang.",
+        "After the output of lock list, it prints each mount's state for each file: the calls"
+            + " that use the lease, the calls that wait for it, and whether the mount is about to give"
+            + " it back. These details appear only for your own mounts on this machine."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep lock dump --output json"})
@@ -292,11 +296,12 @@ final class LockCommand extends CommandGroup {
   @Command(
       name = "clear",
       description = {
-        "Ends leases by force: those of an age, of one client, or both.",
-        "What the holder had not written back is lost: each descriptor it has open says "
-            + "EIO once. The file is sealed against its late writes and made equal on all "
-            + "replicas before anybody else is granted it. Leases on directories are asked "
-            + "back; nothing is lost with them."
+        "Takes leases away from mounts by force.",
+        "Give --older-than, --client, or both. With --client alone, that mount also loses its file locks.",
+        "The mount's unsent writes to the affected files are lost, and each of its open"
+            + " descriptors of them gets EIO once. The replicas of each file are made equal before"
+            + " another mount may use it. For a lease on a directory, the mount is only asked to give it"
+            + " back, so nothing is lost."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep lock clear --older-than 5m --client 12"})
@@ -309,13 +314,13 @@ final class LockCommand extends CommandGroup {
     @Option(
         names = "--older-than",
         paramLabel = "AGE",
-        description = "granted at least so long ago, like 30s or 5m")
+        description = "only leases that are at least this old, like 30s or 5m")
     private String olderThan;
 
     @Option(
         names = "--client",
         paramLabel = "SESSION",
-        description = "of this session, as lock list shows it")
+        description = "only leases of the mount with this session number, as lock list shows it")
     private Long client;
 
     @Override

@@ -55,7 +55,8 @@ final class MachineCommands {
         preprocessor = SameAgain.class,
         paramLabel = "DIR",
         description =
-            "the directory of its processes (default: ~/.lockstep/machine, or where init or join put them)")
+            "the directory with this machine's settings, data and logs (default: ~/.lockstep/machine,"
+                + " or the one given to cluster init or join)")
     private Path directory;
 
     ClusterDirectory directory() {
@@ -126,27 +127,29 @@ final class MachineCommands {
     @Option(
         names = "--machine",
         paramLabel = "NAME",
-        description = "how the cluster calls this machine, for ever (default: its address)")
+        description = "name of this machine, which cannot be changed later (default: its address)")
     private String name;
 
     @Option(
         names = "--port",
         paramLabel = "PORT",
         defaultValue = "" + HostPort.MASTER_PORT,
-        description = "of its master; its disks get the next ones (default: ${DEFAULT-VALUE})")
+        description =
+            "port of this machine's master; its storage daemons use the following ports (default: ${DEFAULT-VALUE})")
     private int port;
 
     @Option(
         names = "--disk",
         paramLabel = "DIR[:CLASS]",
         description =
-            "where a disk for data is mounted; once for each disk (default: the data is in --dir)")
+            "mount point of a disk for data, with an optional class such as ssd; repeat for each disk"
+                + " (default: keep the data in --dir)")
     private List<Path> disks = new ArrayList<>();
 
     @Option(
         names = "--zone",
         paramLabel = "ZONE",
-        description = "its rack, room or site: replicas are spread over the zones")
+        description = "this machine's rack, room or site; replicas are spread over the zones")
     private String zone = "none";
 
     MachineFile file(String listen) throws UserError {
@@ -159,8 +162,9 @@ final class MachineCommands {
   @Command(
       name = "init",
       description = {
-        "Begins a cluster of several machines, with this one as the first.",
-        "Starts a master and storage here, and prints the line by which another machine joins."
+        "Creates a cluster of several machines, with this one as the first.",
+        "Starts a master and the storage daemons here, and prints a join command that two more"
+            + " machines can use within 24 hours."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster init --listen 10.0.0.1"})
@@ -174,7 +178,7 @@ final class MachineCommands {
         names = "--listen",
         paramLabel = "ADDRESS",
         required = true,
-        description = "an address or name of this machine that the others reach")
+        description = "the address or host name at which the other machines reach this one")
     private String listen;
 
     @Override
@@ -197,8 +201,8 @@ final class MachineCommands {
   @Command(
       name = "token",
       description = {
-        "Prints the line by which another machine joins.",
-        "Whoever has the line can read and change everything in the cluster until it expires."
+        "Prints a join command with a new token, to run on another machine.",
+        "Keep the token secret: a machine that joins with it can read and change everything in the cluster."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster token --uses 5 --hours 1"})
@@ -212,14 +216,15 @@ final class MachineCommands {
         names = "--uses",
         paramLabel = "N",
         defaultValue = "1",
-        description = "how many machines may join with it (default: ${DEFAULT-VALUE})")
+        description = "how many machines may join with the token (default: ${DEFAULT-VALUE})")
     private int uses;
 
     @Option(
         names = "--hours",
         paramLabel = "TIME",
         defaultValue = "24",
-        description = "how long it is valid (default: ${DEFAULT-VALUE})")
+        description =
+            "how long the token is valid, at most 30 days (default: ${DEFAULT-VALUE} hours)")
     private String hours;
 
     @Override
@@ -237,8 +242,10 @@ final class MachineCommands {
       name = "join",
       description = {
         "Makes this machine part of a cluster.",
-        "Starts storage here, and a master while the cluster has fewer than --masters. The first"
-            + " three machines get the volume demo. It can be repeated if it has not finished."
+        "Starts a storage daemon for each disk, and a master if the cluster has fewer than"
+            + " --masters. If the cluster then has disks on three machines and no volume, it creates the"
+            + " volume demo. If the command is interrupted, run it again.",
+        "With a token from client add, it starts nothing, and only lets this machine mount volumes."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep join TOKEN   (lockstep cluster token prints the line)"})
@@ -251,15 +258,17 @@ final class MachineCommands {
     @Parameters(
         paramLabel = "TOKEN",
         arity = "1..*",
-        description = "from the first machine; spaces and line breaks in it are ignored")
+        description =
+            "the token that cluster init, cluster token or client add has printed; spaces and line"
+                + " breaks in it are ignored")
     private List<String> token;
 
     @Option(
         names = "--listen",
         paramLabel = "ADDRESS",
         description =
-            "an address or name of this machine that the others reach (default: that from which it"
-                + " reaches the master)")
+            "the address or host name at which the other machines reach this one (default: the"
+                + " address from which it connects to the master)")
     private String listen;
 
     @Option(
@@ -306,8 +315,9 @@ final class MachineCommands {
       description = {
         "Starts the processes of this machine, for example after a reboot.",
         "It mounts again what cluster stop has unmounted.",
-        "It gets a new master if it has lost its own, or if the cluster has too few.",
-        "If its address has changed, give the new one with --listen."
+        "It creates a master here if this machine has lost its master's directory, or has no"
+            + " master while the cluster has too few.",
+        "If the machine's address has changed, give the new one with --listen."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster start"})
@@ -319,13 +329,15 @@ final class MachineCommands {
     @Option(
         names = "--listen",
         paramLabel = "ADDRESS",
-        description = "the new address of this machine (default: as before)")
+        description = "the new address of this machine (default: unchanged)")
     private String listen;
 
     @Option(
         names = "--masters",
         paramLabel = "HOST:PORT[,HOST:PORT...]",
-        description = "where the masters are now, if more than one of them has moved")
+        description =
+            "the current addresses of the masters; needed if several of them have changed, or that of"
+                + " the only master")
     private String masters;
 
     @Override
@@ -384,7 +396,8 @@ final class MachineCommands {
       name = "enable",
       description = {
         "Lets systemd run the daemons of this machine, now and at each boot.",
-        "It needs root and the package. The daemons restart once, and mounts stay."
+        "Run it as root, with Lockstep installed from its package. The daemons restart once, and"
+            + " volumes stay mounted."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster enable"})
@@ -418,7 +431,8 @@ final class MachineCommands {
     @Parameters(
         paramLabel = "ROLE",
         description =
-            "master, storage, or storage-N for disk N; mounts only mounts what cluster stop has unmounted")
+            "master, storage, or storage-N for disk N. The role mounts runs no daemon, but restores"
+                + " the mounts that cluster stop has unmounted.")
     private String role;
 
     @Override
@@ -460,8 +474,8 @@ final class MachineCommands {
       name = "leave",
       description = {
         "Takes this machine out of the cluster.",
-        "First its replicas move to other machines, and its volumes are unmounted here. It can be"
-            + " repeated if it was interrupted."
+        "Unmounts the volumes here, moves this machine's replicas to other machines, and deletes"
+            + " its data. If the command is interrupted, run it again."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep cluster leave"})
@@ -470,7 +484,8 @@ final class MachineCommands {
 
     @Option(
         names = "--fewer-replicas",
-        description = "also if no other machine can take its replicas")
+        description =
+            "leave even if no other machine can take the replicas, so that volumes have one replica fewer")
     private boolean fewerReplicas;
 
     @Override

@@ -25,6 +25,7 @@ import picocli.CommandLine.IExecutionExceptionHandler;
 import picocli.CommandLine.IParameterExceptionHandler;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.Spec;
@@ -36,6 +37,7 @@ import picocli.CommandLine.TypeConversionException;
     description = "A replicated filesystem: every write goes to all replicas of its file.",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
+    commandListHeading = "",
     footer = {
       "",
       "Example: lockstep quickstart             a cluster here, mounted at ~/lockstep",
@@ -47,41 +49,7 @@ public final class Main implements Callable<Integer> {
 
   private static final String HELP = "help";
 
-  /** The commands by name, in the order of the help. */
-  private static final Map<String, Class<?>> COMMANDS = new LinkedHashMap<>();
-
-  static {
-    COMMANDS.put(HELP, HelpCommand.class);
-    COMMANDS.put("quickstart", QuickstartCommand.class);
-    COMMANDS.put("master", MasterCommand.class);
-    COMMANDS.put("storage", StorageCommand.class);
-    COMMANDS.put("mount", MountCommand.class);
-    COMMANDS.put("umount", UmountCommand.class);
-    COMMANDS.put("volume", VolumeCommand.class);
-    COMMANDS.put("snapshot", SnapshotCommand.class);
-    COMMANDS.put("undelete", UndeleteCommand.class);
-    COMMANDS.put("backup", BackupCommand.class);
-    COMMANDS.put("cluster", ClusterCommand.class);
-    COMMANDS.put("client", ClientCommand.class);
-    COMMANDS.put("join", MachineCommands.Join.class);
-    COMMANDS.put("metadata", MetadataCommand.class);
-    COMMANDS.put("doctor", DoctorCommand.class);
-    COMMANDS.put("events", EventsCommand.class);
-    COMMANDS.put("console", ConsoleCommand.class);
-    COMMANDS.put("csi", CsiCommand.class);
-    COMMANDS.put("kubernetes", KubernetesCommand.class);
-    COMMANDS.put("top", TopCommand.class);
-    COMMANDS.put("heal", HealCommand.class);
-    COMMANDS.put("repair", RepairCommand.class);
-    COMMANDS.put("scrub", ScrubCommand.class);
-    COMMANDS.put("lock", LockCommand.class);
-    COMMANDS.put("bench", BenchCommand.class);
-    COMMANDS.put("stress", StressCommand.class);
-    COMMANDS.put("explore", SourceTreeCommand.Explore.class);
-    COMMANDS.put("repro", SourceTreeCommand.Repro.class);
-    COMMANDS.put("simulate", SourceTreeCommand.Simulate.class);
-    COMMANDS.put("completion", Main.Completion.class);
-  }
+  private static final Map<String, Class<?>> COMMANDS = CommandTable.byName();
 
   @Spec private CommandSpec spec;
 
@@ -110,6 +78,7 @@ public final class Main implements Callable<Integer> {
     boolean upgrade = named.equals("mount") && MountUpgradeCommand.isNamedBy(List.of(words));
     CommandLine lockstep = new CommandLine(new Main());
     lockstep.getCommandSpec().version("lockstep " + Version.TEXT);
+    lockstep.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, new GroupedHelp());
     commands.forEach(
         (name, command) -> {
           if (all || name.equals(named) || name.equals(HELP)) {

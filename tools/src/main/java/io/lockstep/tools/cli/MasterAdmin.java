@@ -41,8 +41,8 @@ final class MasterAdmin {
       name = "list",
       description = {
         "Lists the masters of a cluster.",
-        "A majority of those with a vote has to run. One of an even number has no vote: it only "
-            + "keeps a copy.",
+        "A majority of the voting masters must run. If the number of masters is even, one of them"
+            + " has no vote, and only keeps a copy of the metadata.",
         "Exit code 0 if every master answers and one leads, 1 otherwise."
       },
       mixinStandardHelpOptions = true,
@@ -80,8 +80,8 @@ final class MasterAdmin {
       name = "add",
       description = {
         "Starts one more master on this machine. Mounts go on meanwhile.",
-        "It is for a machine that has joined a cluster and has no master, and for a quickstart. A "
-            + "second or fourth master gets its vote together with the next one."
+        "Use it in a quickstart, or on a machine that has joined a cluster and has no master. A"
+            + " second or fourth master does not vote until one more is added."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep master add"})
@@ -130,7 +130,9 @@ final class MasterAdmin {
   static final class Removal implements Callable<Integer> {
     @Mixin private ClusterOptions cluster;
 
-    @Parameters(paramLabel = "MASTER", description = "its name in: lockstep master list")
+    @Parameters(
+        paramLabel = "MASTER",
+        description = "name of the master, as lockstep master list shows it")
     private String master;
 
     @Override
@@ -159,7 +161,7 @@ final class MasterAdmin {
         paramLabel = "MASTER",
         arity = "0..1",
         defaultValue = "",
-        description = "who leads from now on (default: any that can)")
+        description = "name of the new leader (default: any other master that can lead)")
     private String master;
 
     @Override

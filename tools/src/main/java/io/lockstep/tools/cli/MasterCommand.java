@@ -15,10 +15,13 @@ import picocli.CommandLine.Mixin;
 @Command(
     name = "master",
     description = {
-      "Runs a metadata master with lockd, until SIGTERM.",
-      "The secret file holds 64 hexadecimal digits, the same for every process of the cluster.",
-      "The first master of a cluster starts alone. Others --join it: with three, any one of them "
-          + "can be lost."
+      "Manages the masters, which keep the metadata, or runs one.",
+      "Without a subcommand, it runs a master until SIGTERM. The commands quickstart, cluster"
+          + " init and join do that for you.",
+      "It needs --data and --secret-file. If the whole cluster is on one machine, that file can"
+          + " hold 64 hexadecimal digits, the same for every process.",
+      "Start the first master of a cluster without --join, and the others with it. A cluster"
+          + " with three masters survives the loss of any one."
     },
     subcommands = {
       MasterAdmin.Listing.class,

@@ -28,11 +28,12 @@ import picocli.CommandLine.Spec;
     name = "repair",
     description = {
       "Repairs the directory of a master that cannot start. Run it on the machine of that master.",
-      "If a loss of power has left an unfinished entry at the end of its log, the entry is cut off: "
-          + "nobody was told that it had succeeded.",
-      "Else, if another master leads, all that this one has is put aside. When the master is started again, "
-          + "it copies everything from the others.",
-      "Nothing is deleted. If something might be lost, the command changes nothing and says why."
+      "If a power cut has left an unfinished entry at the end of the master's log, that entry"
+          + " is removed. Its change was never confirmed.",
+      "Other damage can be repaired only while another master leads. The command then moves"
+          + " this master's metadata aside, and the master copies it from the leader at its next"
+          + " start.",
+      "The old files are kept. If metadata might be lost, the command changes nothing and says why."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep master repair --data /srv/master"})
@@ -50,7 +51,8 @@ final class MasterRepairCommand implements Callable<Integer> {
   @Option(
       names = "--force",
       description =
-          "also puts aside what is not damaged, and cuts off whole entries behind an unfinished one")
+          "move the metadata aside even if it is undamaged. On a cluster's only master, remove an"
+              + " unfinished log entry even if complete ones follow, which are then lost.")
   private boolean force;
 
   @Override

@@ -55,7 +55,11 @@ import picocli.CommandLine.Spec;
 /** {@code lockstep metadata ...}. Confined to the main thread. */
 @Command(
     name = "metadata",
-    description = "The names, sizes and times of all files: backup and restore.",
+    description = {
+      "Backs up and restores the masters' metadata.",
+      "Metadata is everything but the contents of files: directories, names, owners, sizes, and"
+          + " where each file is stored."
+    },
     subcommands = {
       MetadataCommand.BackupCommand.class,
       MetadataCommand.RestoreCommand.class,
@@ -73,9 +77,10 @@ final class MetadataCommand extends CommandGroup {
   @Command(
       name = "backup",
       description = {
-        "Copies all names from a running master into one file.",
-        "The backup has everything that was done before the command began. It does not have the "
-            + "bytes of the files: the storage daemons keep those."
+        "Copies the metadata of all volumes from a running master into one file.",
+        "The backup has every change that the masters had confirmed before the command began. It"
+            + " does not have the contents of files, which the storage daemons keep.",
+        "Keep the backup secret: it contains the key that signs the cluster's certificates."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep metadata backup - | ssh backup-host 'cat > names.backup'"})
@@ -86,7 +91,7 @@ final class MetadataCommand extends CommandGroup {
     @Spec private CommandSpec command;
     @Mixin private ClusterOptions cluster;
 
-    @Parameters(paramLabel = "FILE", description = "where to write the backup; - = stdout")
+    @Parameters(paramLabel = "FILE", description = "a new file for the backup, or - for stdout")
     private String file;
 
     @Override
@@ -160,18 +165,21 @@ final class MetadataCommand extends CommandGroup {
   @Command(
       name = "restore",
       description = {
-        "Makes the directory of a master from a backup, when no master is left.",
-        "The directory of a stopped master can take the place of the backup. If it is also --data, "
-            + "its former content is kept in a subdirectory.",
-        "Start the master there afterwards. Before it serves a volume, it asks the storage daemons "
-            + "what has changed since. Files that the backup does not know are then in lost+found."
+        "Creates a master's directory from a backup, when all masters are lost or rolled back.",
+        "FILE may also be the directory of a stopped master. To restore that directory in place,"
+            + " give it as --data, too; its former content is kept in a subdirectory.",
+        "Afterwards, start a master on the restored directory. Before it serves a volume, it asks"
+            + " the storage daemons what has changed since the backup. Files that are newer than the"
+            + " backup appear in lost+found."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep metadata restore names.backup --data /srv/master"})
   static final class RestoreCommand implements Callable<Integer> {
     @Spec private CommandSpec command;
 
-    @Parameters(paramLabel = "FILE", description = "the backup, or a master's directory; - = stdin")
+    @Parameters(
+        paramLabel = "FILE",
+        description = "the backup, a master's directory, or - for stdin")
     private String file;
 
     @Option(
@@ -183,21 +191,24 @@ final class MetadataCommand extends CommandGroup {
 
     @Option(
         names = "--new-cluster",
-        description = "a cluster of its own, which the storage daemons of the old one do not join")
+        description =
+            "restore as a separate cluster, which the storage daemons of the old one cannot join")
     private boolean newCluster;
 
     @Option(
         names = "--revoke",
         paramLabel = "NAME",
         split = ",",
-        description = "a client or machine that was revoked after the backup, and must stay out")
+        description =
+            "revoke this client or machine again; the restore undoes revocations made after the backup")
     private List<String> revoked = new ArrayList<>();
 
     @Option(
         names = "--above",
         paramLabel = "ENTRY",
         description =
-            "begin above this entry of the log, if an earlier restore had a clock that was ahead")
+            "number new log entries above ENTRY. Needed only if the clock was ahead during an earlier"
+                + " restore: the master then stops, and logs the number to use.")
     private long above;
 
     @Override

@@ -19,8 +19,10 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "accept-loss",
     description = {
-      "Lets the large files of a restored volume go on without the replica sets that are away.",
-      "The parts that those sets have got since the backup read as zeros. If a set returns, they appear in lost+found."
+      "Makes large files usable after a metadata restore, if a whole replica set is lost.",
+      "A large file is stored in segments, on several replica sets. Segments that were created"
+          + " on a missing set after the backup then read as zeros. If the set returns, they appear in"
+          + " lost+found."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep metadata accept-loss demo"})
@@ -28,7 +30,7 @@ final class MetadataLossCommand implements Callable<Integer> {
   @Spec private CommandSpec spec;
   @Mixin private ClusterOptions cluster;
 
-  @Parameters(paramLabel = "VOLUME", description = "its name in: lockstep volume list")
+  @Parameters(paramLabel = "VOLUME", description = "name of the volume")
   private String volume;
 
   @Override

@@ -32,11 +32,36 @@ import picocli.CommandLine.Spec;
     name = "mount",
     description = {
       "Mounts a volume.",
-      "Returns when the mount answers, or with what went wrong. --foreground stays.",
-      "With -o handover, programs go on if its process dies or is replaced: see lockstep help mount upgrade."
+      "The command returns once the volume is usable, and the mount's process keeps running in"
+          + " the background.",
+      "To upgrade a mount while programs use it, see lockstep help mount upgrade."
     },
     mixinStandardHelpOptions = true,
-    footer = {"", "Example: lockstep mount photos ~/photos -o ro"})
+    footer = {
+      "",
+      "Mount options:",
+      "  ro                   mount read-only",
+      "  allow_other          let other users use the mount (default for root)",
+      "  nonempty             allow a mount point that has files, and hide them",
+      "  handover             stay mounted if the process crashes or is upgraded",
+      "  exclusive            fail if another mount of the volume has this option",
+      "  cache=coherent       show the changes of other mounts at once (default)",
+      "  cache=loose          allow names and attributes to be up to 1 s old",
+      "  writeback=on         buffer writes briefly in the mount (default)",
+      "  writeback=off        make each write wait until the replicas have it",
+      "  names=behind         send metadata changes in the background (default)",
+      "  names=sync           make each metadata change wait until it is durable",
+      "  bg                   if no master answers, keep trying in the background",
+      "  hard                 let calls wait as long as an outage lasts (default)",
+      "  timeout=TIME         let calls fail after waiting this long (5s to 1h)",
+      "  soft                 the same as timeout=30s",
+      "  lease-idle=TIME      how long an unused file stays cached (1s to 3h)",
+      "  metrics=[HOST:]PORT  serve /metrics and /health over HTTP on this port",
+      "  relatime             let reads update access times (default: noatime)",
+      "  sloppy               warn of unknown options, instead of failing",
+      "",
+      "Example: lockstep mount photos ~/photos -o ro"
+    })
 final class MountCommand implements Callable<Integer> {
   private static final Quantity WAIT = Quantity.millis("0s", "1h");
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
@@ -51,7 +76,8 @@ final class MountCommand implements Callable<Integer> {
       names = "--wait",
       paramLabel = "TIME",
       defaultValue = "10s",
-      description = "for the master to be there (default: ${DEFAULT-VALUE})")
+      description =
+          "how long to wait for a master before mounting fails (default: ${DEFAULT-VALUE})")
   private String wait;
 
   /** For a keeper: the descriptors of /dev/fuse and of the state memory. */

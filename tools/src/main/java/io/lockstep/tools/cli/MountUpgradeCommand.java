@@ -29,8 +29,8 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "upgrade",
     description = {
-      "Replaces the process of a mount by one of this version.",
-      "Programs wait for a moment and lose nothing. The mount needs -o handover."
+      "Upgrades a running mount to this version of Lockstep, without unmounting.",
+      "Programs wait for a moment and lose nothing. The volume must have been mounted with -o handover."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep mount upgrade ~/photos"})
@@ -47,10 +47,15 @@ final class MountUpgradeCommand implements Callable<Integer> {
 
   @Spec private CommandSpec spec;
 
-  @Parameters(paramLabel = "DIR", arity = "0..1", description = "a mount of this user")
+  @Parameters(
+      paramLabel = "DIR",
+      arity = "0..1",
+      description = "the mount point of one of your mounts")
   private Path directory;
 
-  @Option(names = "--all", description = "all mounts of this user that have -o handover")
+  @Option(
+      names = "--all",
+      description = "upgrade all your mounts on this machine that have -o handover")
   private boolean all;
 
   static boolean isNamedBy(List<String> words) {

@@ -22,9 +22,10 @@ import picocli.CommandLine.Mixin;
 @Command(
     name = "quarantine",
     description = {
-      "Lists what storage daemons have put aside, and why.",
-      "A daemon never deletes a file that it does not know. It moves it away, and deletes it after "
-          + "some time (lockstep storage --quarantine-days)."
+      "Lists the files and replicas that storage daemons have put aside, and why.",
+      "A daemon moves unknown, unreadable or conflicting data into its subdirectory quarantine."
+          + " It deletes the data after 30 days, or after the time given by its option"
+          + " --quarantine-days."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep storage quarantine"})

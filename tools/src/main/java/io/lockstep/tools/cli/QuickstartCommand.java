@@ -34,9 +34,9 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "quickstart",
     description = {
-      "Runs a whole cluster on this machine, with a volume that is mounted.",
-      "A master (or several), three storage daemons, and a mount of the volume demo. Running it "
-          + "again starts what has died and leaves the rest alone."
+      "Runs a whole cluster on this machine, and mounts a volume.",
+      "Starts a master, three storage daemons, and a mount of the volume demo. If you run it"
+          + " again, it starts only the processes that are not running."
     },
     subcommands = {QuickstartCommand.Status.class, QuickstartCommand.Stop.class},
     mixinStandardHelpOptions = true,
@@ -46,14 +46,17 @@ final class QuickstartCommand implements Callable<Integer> {
   @Mixin private OutputOptions output;
   @Mixin private MetricsOption metrics;
 
-  @Option(names = "--mount", paramLabel = "DIR", description = "mount there (default: ~/lockstep)")
+  @Option(
+      names = "--mount",
+      paramLabel = "DIR",
+      description = "where to mount the volume; remembered for later runs (default: ~/lockstep)")
   private Path mountPoint;
 
   @Option(
       names = "--masters",
       paramLabel = "N",
       description =
-          "run 1, 3 or 5 masters (default: as before, at first 1); of 3, any one can be lost")
+          "run 1, 3 or 5 masters; later runs keep the number, and can only raise it (default: 1)")
   private int masters;
 
   /** Chooses the quickstart, by the same rule as every other command. */
@@ -66,7 +69,8 @@ final class QuickstartCommand implements Callable<Integer> {
         preprocessor = SameAgain.class,
         paramLabel = "DIR",
         description =
-            "its directory (default: that of the latest which runs, else ~/.lockstep/quickstart)")
+            "the directory with the quickstart's data and logs (default: that of the cluster that you"
+                + " started last and have not stopped, else ~/.lockstep/quickstart)")
     private Path directory;
 
     /** The same for a subcommand: {@code --dir} may also stand before it. */
@@ -146,9 +150,8 @@ final class QuickstartCommand implements Callable<Integer> {
   @Command(
       name = "status",
       description = {
-        "Shows what runs.",
-        "Each process is asked whether it answers. Exit code 0 if all do; else 1, with a command"
-            + " that helps."
+        "Shows the state of the quickstart's processes.",
+        "Exit code 0 if all of them answer. Otherwise it suggests a command that helps, and exits with 1."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep quickstart status"})
@@ -169,8 +172,8 @@ final class QuickstartCommand implements Callable<Integer> {
       name = "stop",
       description = {
         "Ends the cluster's processes. The data stays.",
-        "Before, it unmounts every mount of the cluster on this machine. A mount that is in use is"
-            + " named, and its programs get errors from then on."
+        "It first unmounts all mounts of the cluster on this machine, even those in use. It"
+            + " reports these, and their programs get errors from then on."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep quickstart stop"})

@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
 /** {@code lockstep repair ...} and {@code lockstep cluster set}. Confined to the main thread. */
 @Command(
     name = "repair",
-    description = "The repairs and moves that begin by themselves: pause, resume.",
+    description = "Pauses or resumes automatic rebuilds and moves of replicas.",
     subcommands = {RepairCommand.Pause.class, RepairCommand.Resume.class},
     footer = {"", "Example: lockstep repair pause"})
 final class RepairCommand extends CommandGroup {
@@ -64,8 +64,9 @@ final class RepairCommand extends CommandGroup {
   @Command(
       name = "pause",
       description = {
-        "Lets no repair or move begin by itself, for example while a machine is serviced.",
-        "Copies under way, heals of returning daemons, and storage drain and replace go on."
+        "Pauses automatic rebuilds and moves of replicas, for example during maintenance.",
+        "Copying that has already begun continues. Daemons that return still heal, and storage"
+            + " drain and storage replace still work."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep repair pause"})
@@ -79,8 +80,9 @@ final class RepairCommand extends CommandGroup {
   @Command(
       name = "resume",
       description = {
-        "Ends a pause.",
-        "The replicas of a daemon that has been silent for too long are then rebuilt at once."
+        "Resumes automatic rebuilds and moves of replicas.",
+        "If a daemon has been silent for longer than the cluster's --repair-after, its replicas"
+            + " are rebuilt at once."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep repair resume"})
@@ -103,8 +105,8 @@ final class RepairCommand extends CommandGroup {
         names = "--repair-after",
         paramLabel = "DURATION",
         description =
-            "replicas are rebuilt elsewhere when their daemon has been silent or failing for so long;"
-                + " 10min in a new cluster")
+            "how long a storage daemon may be silent or failing before its replicas are rebuilt on"
+                + " other disks (10min in a new cluster)")
     private @Nullable String repairAfter;
 
     @Override

@@ -31,10 +31,12 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "scrub",
     description = {
-      "Reads all replicas of a volume or storage daemon, and repairs what is wrong.",
-      "Each block is compared with its checksum. A wrong one is replaced by that of another replica"
-          + " which matches it. Each daemon also does this by itself, once a week and slowly.",
-      "Exit code 1 if a block was wrong and no other replica had it, or if a file has a wrong size."
+      "Finds and repairs damaged blocks of a volume or storage daemon.",
+      "It compares each block with its checksum, and replaces a damaged block with a good copy"
+          + " from another replica. Each daemon also does this by itself at a limited rate, by default"
+          + " once a week.",
+      "Exit code 1 if a damaged block has no good copy, a file has a wrong size, or the scrub"
+          + " could not finish."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep scrub demo"})
@@ -42,7 +44,7 @@ final class ScrubCommand implements Callable<Integer> {
   @Mixin private ClusterOptions cluster;
   @Mixin private OutputOptions output;
 
-  @Parameters(paramLabel = "NAME", description = "of a volume or storage daemon")
+  @Parameters(paramLabel = "NAME", description = "name of a volume or storage daemon")
   private String name;
 
   @Override

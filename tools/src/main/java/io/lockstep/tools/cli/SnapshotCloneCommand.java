@@ -24,11 +24,11 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "clone",
     description = {
-      "Makes a new volume that is equal to a snapshot, to mount and write.",
+      "Creates a new, writable volume from a snapshot.",
       "It shares unchanged blocks with VOLUME, but files of up to 256 KiB are copied.",
-      "Afterwards, either volume and the snapshot can be deleted without the others.",
+      "Afterwards, you can delete VOLUME, the snapshot or the clone without harming the other volume.",
       "The master does the work, and goes on if this command ends.",
-      "To cancel it: lockstep volume delete NEW"
+      "To cancel an unfinished clone, delete the new volume."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep snapshot clone photos before-the-move photos-test"})
@@ -44,7 +44,7 @@ final class SnapshotCloneCommand implements Callable<Integer> {
       converter = VolumeName.Converter.class)
   private VolumeName volume;
 
-  @Parameters(index = "1", paramLabel = "NAME", description = "of the snapshot")
+  @Parameters(index = "1", paramLabel = "NAME", description = "name of the snapshot")
   private String name;
 
   @Parameters(

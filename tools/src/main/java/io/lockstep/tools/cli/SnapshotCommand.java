@@ -38,8 +38,8 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "snapshot",
     description = {
-      "Snapshots of a volume: create, list, info, diff, delete, revert, clone, schedule.",
-      "Each mount shows them in the directory .snapshots of the volume, which ls does not list."
+      "Manages snapshots: read-only, earlier states of a volume.",
+      "You can read them in .snapshots, a directory in the volume's root that even ls -a does not list."
     },
     subcommands = {
       SnapshotCommand.Create.class,
@@ -72,7 +72,7 @@ final class SnapshotCommand extends CommandGroup {
         converter = VolumeName.Converter.class)
     private VolumeName volume;
 
-    @Parameters(index = "1", paramLabel = "NAME", description = "of the snapshot")
+    @Parameters(index = "1", paramLabel = "NAME", description = "name of the snapshot")
     private String name;
   }
 
@@ -92,8 +92,9 @@ final class SnapshotCommand extends CommandGroup {
   @Command(
       name = "create",
       description = {
-        "Makes a snapshot of a volume that is in use. Writes wait for a moment.",
-        "After it, the first write to each file waits until the replicas have kept its old state."
+        "Makes a snapshot of a volume. The volume can stay in use; writes wait for a moment.",
+        "Afterwards, the first write to each file waits until the replicas have preserved the"
+            + " file's old state."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep snapshot create photos before-the-move"})
@@ -127,8 +128,8 @@ final class SnapshotCommand extends CommandGroup {
       name = "list",
       description = {
         "Lists the snapshots of a volume, the oldest first.",
-        "KEPT: files that were written or deleted between a snapshot and the next one.",
-        "OWN: those of them that no older snapshot needs. They are deleted with it.",
+        "KEPT: the size of the files that were changed or deleted between this snapshot and the next one.",
+        "OWN: the part of KEPT that no older snapshot needs, and that deleting this snapshot frees.",
         SPACE_HELP
       },
       mixinStandardHelpOptions = true,
@@ -201,7 +202,7 @@ final class SnapshotCommand extends CommandGroup {
   @Command(
       name = "delete",
       description = {
-        "Deletes a snapshot. Its space comes back little by little.",
+        "Deletes a snapshot. Its space is freed in the background.",
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep snapshot delete photos before-the-move"})
@@ -230,7 +231,7 @@ final class SnapshotCommand extends CommandGroup {
   @Command(
       name = "revert",
       description = {
-        "Makes a volume equal to one of its snapshots. It must not be mounted.",
+        "Returns a volume to the state of one of its snapshots. The volume must not be mounted.",
         "All snapshots stay, also newer ones. Changes that are in no snapshot are lost.",
         "The master does the work, and goes on if this command ends."
       },

@@ -39,7 +39,7 @@ import picocli.CommandLine.Parameters;
     name = "diff",
     description = {
       "Lists the paths that were added, changed and removed between two snapshots.",
-      "What was moved is listed as removed and added."
+      "A renamed file is listed as removed and added."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep snapshot diff photos monday tuesday"})
@@ -57,14 +57,14 @@ final class SnapshotDiffCommand implements Callable<Integer> {
       converter = VolumeName.Converter.class)
   private VolumeName volume;
 
-  @Parameters(index = "1", paramLabel = "A", description = "a snapshot")
+  @Parameters(index = "1", paramLabel = "A", description = "the snapshot to compare from")
   private String from;
 
   @Parameters(
       index = "2",
       arity = "0..1",
       paramLabel = "B",
-      description = "another one (default: the volume as it is now)")
+      description = "the snapshot to compare to (default: the volume as it is now)")
   private String to;
 
   private record Line(String change, ByteString path, FileType type) {

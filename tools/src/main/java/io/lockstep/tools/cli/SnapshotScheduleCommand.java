@@ -49,18 +49,25 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
   @Option(
       names = "--every",
       paramLabel = "TIME",
-      description = "the interval, like 15m, 1h or 7d; each has its own schedule")
+      description =
+          "time between snapshots, like 15m, 1h or 7d; a volume can have one schedule for each interval")
   private String every;
 
-  @Option(names = "--keep", paramLabel = "N", description = "how many of its snapshots stay")
+  @Option(
+      names = "--keep",
+      paramLabel = "N",
+      description = "how many snapshots this schedule keeps")
   private Integer keep;
 
   @Option(
       names = "--make-room",
-      description = "deletes its oldest snapshots early while a disk is over 90%% full")
+      description =
+          "delete this schedule's oldest snapshots early while a disk of the volume is over 90%% full")
   private boolean makeRoom;
 
-  @Option(names = "--off", description = "removes the schedule; its snapshots stay")
+  @Option(
+      names = "--off",
+      description = "remove the schedule that --every names; its snapshots stay")
   private boolean off;
 
   /**

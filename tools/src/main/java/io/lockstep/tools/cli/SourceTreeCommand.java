@@ -32,9 +32,10 @@ abstract class SourceTreeCommand implements Callable<Integer> {
   @Command(
       name = "explore",
       description = {
-        "Tries every order of events of a state machine: eager-lock, repair, sizes or outage.",
-        "Shows the shortest way to a violation. In the source tree only. Its options: "
-            + "lockstep explore NAME --help"
+        "Checks a part of the protocol in every order of events.",
+        "The parts are eager-lock, repair, sizes and outage. If a rule can be violated, it prints"
+            + " the shortest sequence of events that does so. It works only in the source tree. For the"
+            + " options, run: lockstep explore NAME --help"
       },
       footer = {"", "Example: lockstep explore eager-lock --variant afr-before"})
   static final class Explore extends SourceTreeCommand {}
@@ -43,8 +44,8 @@ abstract class SourceTreeCommand implements Callable<Integer> {
   @Command(
       name = "repro",
       description = {
-        "Shows a bug of another system, and that it is not here.",
-        "Its bugs and options: lockstep help repro"
+        "Reproduces a bug of another system, and tests Lockstep for it.",
+        "For the list of bugs, run: lockstep help repro"
       },
       footer = {"", "Example: lockstep repro eager-lock --variant afr-before --seconds 10"})
   static final class Repro extends SourceTreeCommand {}
@@ -53,9 +54,10 @@ abstract class SourceTreeCommand implements Callable<Integer> {
   @Command(
       name = "simulate",
       description = {
-        "Runs whole clusters in one thread on virtual time, with faults, by seed.",
-        "Checkers look at what applications saw. In the source tree only. Its options: "
-            + "lockstep simulate --help"
+        "Tests simulated clusters under random faults.",
+        "Each cluster runs in one thread on virtual time, so the same seed repeats a run exactly."
+            + " The simulator checks every result that its programs get. It works only in the source"
+            + " tree. For the options, run: lockstep simulate --help"
       },
       footer = {"", "Example: lockstep simulate --seeds 20"})
   static final class Simulate extends SourceTreeCommand {}

@@ -20,7 +20,8 @@ import picocli.CommandLine.Spec;
     name = "spare",
     description = {
       "Says whether the cluster can do without a machine now, for example for a reboot.",
-      "Exit code 0 if all other masters and replicas are well and are enough to go on, 1 otherwise."
+      "Exit code 0 if all other masters and replicas are healthy, and enough to keep the"
+          + " cluster working; 1 otherwise."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep cluster spare oak"})
@@ -28,7 +29,9 @@ final class SpareCommand implements Callable<Integer> {
   @Spec private CommandSpec spec;
   @Mixin private ClusterOptions cluster;
 
-  @Parameters(paramLabel = "MACHINE", description = "its name in: lockstep cluster status --wide")
+  @Parameters(
+      paramLabel = "MACHINE",
+      description = "name of the machine, as lockstep cluster status --wide shows it")
   private String machine;
 
   @Override

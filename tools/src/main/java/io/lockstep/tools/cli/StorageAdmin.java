@@ -236,7 +236,8 @@ final class StorageAdmin {
       name = "add",
       description = {
         "Adds a disk to this machine or quickstart, and starts a storage daemon for it.",
-        "Its data goes into DIR/lockstep. It starts with the other processes from now on."
+        "The daemon keeps its data in DIR/lockstep. From now on, it starts together with the"
+            + " machine's other processes."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep storage add /mnt/disk2"})
@@ -246,7 +247,7 @@ final class StorageAdmin {
 
     @Parameters(
         paramLabel = "DIR[:CLASS]",
-        description = "where the disk is mounted, and its class")
+        description = "mount point of the disk, with an optional class such as ssd")
     private Path disk;
 
     @Override
@@ -273,8 +274,8 @@ final class StorageAdmin {
       description = {
         "Rebuilds all replicas of one storage daemon on another, for example after a disk was"
             + " lost.",
-        "The old one leaves when the new one has everything. The master does the work: it goes on "
-            + "if this command ends."
+        "Each old replica is dropped only when its new copy is complete. The master does the"
+            + " work, and goes on if this command ends."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep storage replace storage-2 storage-4"})
@@ -282,10 +283,16 @@ final class StorageAdmin {
     @Spec private CommandSpec spec;
     @Mixin private ClusterOptions cluster;
 
-    @Parameters(index = "0", paramLabel = "OLD", description = "its name in: lockstep storage list")
+    @Parameters(
+        index = "0",
+        paramLabel = "OLD",
+        description = "name of the daemon, as lockstep storage list shows it")
     private String old;
 
-    @Parameters(index = "1", paramLabel = "NEW", description = "a running daemon with room for it")
+    @Parameters(
+        index = "1",
+        paramLabel = "NEW",
+        description = "name of a running daemon with room for the replicas of OLD")
     private String fresh;
 
     @Override
@@ -323,8 +330,11 @@ final class StorageAdmin {
   @Command(
       name = "remove",
       description = {
-        "Forgets a storage daemon that was stopped and has no replicas.",
-        "If it is started again, it is a new one. For one of several disks, run this on its machine: it stops the daemon for good."
+        "Removes a storage daemon from the cluster.",
+        "First drain the daemon and stop it, or give --gone if it is lost. If you start it again,"
+            + " it joins as a new daemon.",
+        "If its machine has several disks, run this command there: it then stops the drained"
+            + " daemon for you, and takes the disk off the machine's list."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep storage remove storage-2"})
@@ -335,11 +345,13 @@ final class StorageAdmin {
     @Option(
         names = "--gone",
         description =
-            "it is lost for good: its volumes go on with one replica less until another daemon has "
-                + "room")
+            "the daemon is lost for good: give up its replicas, and any writes that only it had. Its"
+                + " volumes have one replica fewer until that is rebuilt on another disk.")
     private boolean gone;
 
-    @Parameters(paramLabel = "DAEMON", description = "its name in: lockstep storage list")
+    @Parameters(
+        paramLabel = "DAEMON",
+        description = "name of the daemon, as lockstep storage list shows it")
     private String daemon;
 
     @Override

@@ -16,8 +16,10 @@ import picocli.CommandLine.Option;
 @Command(
     name = "storage",
     description = {
-      "Runs a storage daemon, until SIGTERM.",
-      "Other commands list the daemons of a cluster, add or replace one, and let one leave."
+      "Manages the disks and their storage daemons, or runs one daemon.",
+      "A storage daemon keeps the contents of files on one disk. Without a subcommand, this"
+          + " command runs one until SIGTERM, and needs --data, --masters and --secret-file. The"
+          + " commands quickstart, cluster init and join do that for you."
     },
     subcommands = {
       StorageAdmin.Listing.class,
@@ -36,47 +38,55 @@ final class StorageCommand implements Callable<Integer> {
   @Option(
       names = "--masters",
       paramLabel = "HOST:PORT[,HOST:PORT...]",
-      description = "masters of the cluster")
+      description = "addresses of the cluster's masters")
   private String masters;
 
   @Option(
       names = "--name",
       paramLabel = "NAME",
-      description = "how listings and logs call it (default: as before, at first its directory's)")
+      description =
+          "name of the daemon in listings and logs; remembered for later starts (default: the name"
+              + " of the --data directory)")
   private String name;
 
   @Option(
       names = "--machine",
       paramLabel = "NAME",
       description =
-          "the machine that it is on: two replicas of a file are never on one (default: --host)")
+          "name of the daemon's machine. Give all daemons of a machine the same name, so that it"
+              + " never holds two replicas of a file (default: the daemon counts as a machine of its own).")
   private String machine;
 
   @Option(
       names = "--zone",
       paramLabel = "ZONE",
-      description = "its failure domain, such as a rack: replicas are spread over the zones")
+      description = "the daemon's rack, room or site; replicas are spread over the zones")
   private String zone;
 
-  @Option(names = "--class", paramLabel = "CLASS", description = "of its disk, such as ssd")
+  @Option(
+      names = "--class",
+      paramLabel = "CLASS",
+      description = "class of the daemon's disk, a word of your choice such as ssd")
   private String diskClass;
 
   @Option(
       names = "--scrub-days",
       paramLabel = "TIME",
-      description = "compare each replica with its checksums so often (default: 7; 0: never)")
+      description =
+          "time between automatic scrubs, which check each block against its checksum (default: 7"
+              + " days; 0: never)")
   private String scrubDays;
 
   @Option(
       names = "--scrub-mib",
       paramLabel = "SIZE",
-      description = "read so much a second for that (default: 32MiB)")
+      description = "the most that an automatic scrub reads in a second (default: 32MiB)")
   private String scrubMib;
 
   @Option(
       names = "--quarantine-days",
       paramLabel = "TIME",
-      description = "keep unknown files in its directory aside for so long (default: 30)")
+      description = "how long to keep files in quarantine before deleting them (default: 30 days)")
   private String quarantineDays;
 
   @Override

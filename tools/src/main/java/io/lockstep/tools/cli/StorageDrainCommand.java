@@ -23,7 +23,8 @@ import picocli.CommandLine.Spec;
     name = "drain",
     description = {
       "Moves all replicas of a storage daemon to others. Fails at once if they do not all fit.",
-      "It gets no new ones from then on. When it is empty, stop it and remove it."
+      "The daemon gets no new replicas from then on. When it is empty, you can take it out of"
+          + " the cluster with storage remove."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep storage drain storage-2"})
@@ -34,10 +35,12 @@ final class StorageDrainCommand implements Callable<Integer> {
   @Option(names = "--force", description = "move what fits now, and the rest when there is room")
   private boolean force;
 
-  @Option(names = "--cancel", description = "end its drain: it is used again")
+  @Option(names = "--cancel", description = "stop draining, and let the daemon take replicas again")
   private boolean cancel;
 
-  @Parameters(paramLabel = "DAEMON", description = "its name in: lockstep storage list")
+  @Parameters(
+      paramLabel = "DAEMON",
+      description = "name of the daemon, as lockstep storage list shows it")
   private String daemon;
 
   @Override

@@ -26,7 +26,8 @@ import picocli.CommandLine.Spec;
     name = "set",
     description = {
       "Gives a disk a class, or puts its whole machine into a zone.",
-      "Replicas then move by themselves until they are in their class, and spread over the zones."
+      "Replicas then move in the background, until they are on disks of their volume's class"
+          + " and spread over the zones."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep storage set storage-2 --zone rack-b"})
@@ -37,16 +38,20 @@ final class StorageSetCommand implements Callable<Integer> {
   @Option(
       names = "--zone",
       paramLabel = "ZONE",
-      description = "its rack, room or site, or none; overrides the --zone of its start")
+      description =
+          "the machine's rack, room or site, or none; overrides the --zone that it was started with")
   private String zone;
 
   @Option(
       names = "--class",
       paramLabel = "CLASS",
-      description = "a word such as ssd, or none; overrides the class that it was added with")
+      description =
+          "the disk's class, such as ssd, or none; overrides the class that it was added with")
   private String diskClass;
 
-  @Parameters(paramLabel = "DAEMON", description = "its name in: lockstep storage list")
+  @Parameters(
+      paramLabel = "DAEMON",
+      description = "name of the daemon, as lockstep storage list shows it")
   private String daemon;
 
   @Override

@@ -25,9 +25,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "stress",
     description = {
-      "Writes and reads one file with many threads, and checks every block.",
-      "They share descriptors, which are synced and closed meanwhile. Works on any "
-          + "mounted filesystem.",
+      "Tests any mounted filesystem with concurrent reads and writes.",
+      "Many threads write and read one file, and check every block. They share file"
+          + " descriptors, which are synced and closed meanwhile.",
       "Exit code 0: nothing wrong; 1: a bad block, an error or a hang; 2: misuse. The "
           + "last line is the verdict."
     },
@@ -43,14 +43,16 @@ final class StressCommand implements Callable<Integer> {
       paramLabel = "DIR",
       split = ",",
       arity = "1..*",
-      description = "a directory, or the same one through several mounts; left as it was found")
+      description =
+          "the directory to work in, or its paths on several mounts, separated by commas; the test"
+              + " file is removed afterwards")
   private List<Path> directories;
 
   @Option(
       names = "--fds",
       paramLabel = "N",
       defaultValue = "4",
-      description = "descriptors of the file, shared by the threads (default: ${DEFAULT-VALUE})")
+      description = "number of file descriptors that the threads share (default: ${DEFAULT-VALUE})")
   private int descriptors;
 
   @Option(
@@ -58,7 +60,7 @@ final class StressCommand implements Callable<Integer> {
       paramLabel = "N",
       defaultValue = "64",
       description =
-          "of 4 KiB in the file; with fewer, more writes collide (default: ${DEFAULT-VALUE})")
+          "size of the file in blocks of 4 KiB; with fewer, more writes collide (default: ${DEFAULT-VALUE})")
   private int blocks;
 
   @Override

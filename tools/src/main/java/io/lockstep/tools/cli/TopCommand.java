@@ -19,8 +19,8 @@ import picocli.CommandLine.Option;
     name = "top",
     description = {
       "Shows what each volume, mount and disk is doing now.",
-      "Operations and bytes per second, the times within which half (P50) and 99 of 100 (P99)"
-          + " operations ended, and how far heals are. On a terminal it goes on until Ctrl-C. In a"
+      "It shows operations and bytes per second, latencies (P50 is the median, P99 the 99th"
+          + " percentile), and the progress of heals. On a terminal, it refreshes until Ctrl-C. In a"
           + " pipe, or as JSON, it prints one sample."
     },
     mixinStandardHelpOptions = true,

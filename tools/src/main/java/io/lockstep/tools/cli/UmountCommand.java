@@ -26,7 +26,11 @@ import picocli.CommandLine.Spec;
 /** {@code lockstep umount DIR}. Confined to the main thread. */
 @Command(
     name = "umount",
-    description = {"Unmounts.", "Waits until everything written there has reached the replicas."},
+    description = {
+      "Unmounts a volume.",
+      "Waits until everything written there has reached the replicas. Exit code 1 if that takes"
+          + " over 35 s, or if changes may be lost."
+    },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep umount ~/photos"})
 final class UmountCommand implements Callable<Integer> {
@@ -35,17 +39,19 @@ final class UmountCommand implements Callable<Integer> {
 
   @Spec private CommandSpec spec;
 
-  @Parameters(paramLabel = "DIR", description = "a mount of Lockstep")
+  @Parameters(paramLabel = "DIR", description = "the mount point")
   private Path directory;
 
   @Option(
       names = "--lazy",
-      description = "also if it is in use: it ends when its last user closes it")
+      description =
+          "detach the mount even if it is in use, and do not wait; its process ends when no program"
+              + " uses it any more")
   private boolean lazy;
 
   @Option(
       names = "--force",
-      description = "kills the mount's process; what it has not written is lost")
+      description = "kill the mount's process; changes that it has not yet sent are lost")
   private boolean force;
 
   @Override

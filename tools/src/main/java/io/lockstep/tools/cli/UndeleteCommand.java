@@ -21,8 +21,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "undelete",
     description = {
-      "Brings a file or directory back from the newest snapshot that has it.",
-      "It keeps all attributes, and overwrites nothing."
+      "Brings a file or directory back from a snapshot.",
+      "Without --at, it uses the newest snapshot that has the path. It keeps all attributes,"
+          + " and overwrites nothing."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep undelete ~/photos/rome --at yesterday --to ~/photos/rome-old"})
@@ -33,7 +34,9 @@ final class UndeleteCommand implements Callable<Integer> {
 
   @Mixin private OutputOptions output;
 
-  @Parameters(paramLabel = "PATH", description = "where it was, in a mounted volume")
+  @Parameters(
+      paramLabel = "PATH",
+      description = "the path that the file or directory had, in a mounted volume")
   private String path;
 
   @Option(

@@ -18,9 +18,9 @@ import picocli.CommandLine.Mixin;
 @Command(
     name = "upgrade",
     description = {
-      "Ends an upgrade: lets the cluster use what is new in this version.",
-      "All masters, storage daemons and mounts have to run it. Afterwards, older versions are"
-          + " refused, and cannot open the data. This cannot be undone."
+      "Completes an upgrade by turning on the new features of this version.",
+      "All masters, storage daemons and mounts must already run this version. Afterwards, older"
+          + " versions are refused, and cannot open the data. This cannot be undone."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep cluster upgrade"})

@@ -23,8 +23,9 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "accept-old",
     description = {
-      "Lets a volume go on from a disk that was rolled back or has missed writes, where no current replica is left.",
-      "What was written there since is lost. Without --force, it only says which copies it would use."
+      "Makes a volume usable from an outdated replica, when no current one is left.",
+      "A replica is outdated if its disk was rolled back or has missed writes. All writes that"
+          + " it lacks are lost. Without --force, the command only shows which replicas it would use."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep volume accept-old photos --force"})
@@ -33,7 +34,10 @@ final class VolumeAcceptCommand implements Callable<Integer> {
   @Mixin private ClusterOptions cluster;
   @Mixin private VolumeName.Parameter volume;
 
-  @Option(names = "--force", description = "give up the newer bytes")
+  @Option(
+      names = "--force",
+      description =
+          "use the outdated replicas, and give up the newer writes; the volume must not be mounted")
   private boolean force;
 
   @Override

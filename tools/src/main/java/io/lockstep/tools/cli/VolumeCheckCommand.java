@@ -29,17 +29,16 @@ import picocli.CommandLine.Option;
 @Command(
     name = "check",
     description = {
-      "Compares every object on the disks of all members, and with the namespace.",
-      "The volume may be in use. With --repair, wrong blocks are first replaced by right ones, as "
-          + "scrub does, and a file with a wrong size gets the length on which all members agree.",
+      "Compares all replicas of a volume with each other, and with the metadata.",
+      "The volume may be in use. With --repair, damaged blocks are first replaced with good"
+          + " copies, as in a scrub. A file whose recorded size is wrong gets the length on which all"
+          + " replicas agree.",
       "Exit code 1 on any difference, and if anything could not be compared or repaired."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep volume check demo --output json"})
 final class VolumeCheckCommand extends VolumeReport {
-  @Option(
-      names = "--repair",
-      description = "repair what does not match its checksum, and wrong sizes")
+  @Option(names = "--repair", description = "repair damaged blocks and wrong file sizes")
   private boolean repair;
 
   @Override

@@ -22,8 +22,11 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "choose-history",
     description = {
-      "Opens a restored volume whose disks have served under two copies of the master.",
-      "The replicas of the other history go to quarantine. lockstep doctor says which disk has which history."
+      "Chooses which data to keep when the replicas of a volume have diverged.",
+      "Replicas diverge if a rolled-back master and rolled-back disks accept writes while the"
+          + " current disks are off. The volume then has two histories, which cannot be merged.",
+      "Restore the metadata first. Then lockstep doctor says which disk has which history. The"
+          + " replicas of the history that you do not choose go to quarantine, and are rebuilt."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep volume choose-history photos --of storage-1"})
@@ -36,12 +39,15 @@ final class VolumeChooseCommand implements Callable<Integer> {
       names = "--of",
       paramLabel = "DAEMON",
       required = true,
-      description = "a disk with the bytes to keep, by its name in: lockstep storage list")
+      description =
+          "a storage daemon that has the history to keep, as lockstep storage list names it")
   private String daemon;
 
   @Option(
       names = "--force",
-      description = "even if the restored metadata has files of another history")
+      description =
+          "go on even if the restored metadata has files of the other history; files created since"
+              + " the histories diverged may be lost, or get each other's contents")
   private boolean force;
 
   @Override

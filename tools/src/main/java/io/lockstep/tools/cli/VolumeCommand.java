@@ -42,8 +42,7 @@ import picocli.CommandLine.Spec;
 /** {@code lockstep volume ...}. Confined to the main thread. */
 @Command(
     name = "volume",
-    description =
-        "Volumes: create, list, info, set, delete, check, rebuild, accept-old, choose-history.",
+    description = "Manages volumes. Each volume is one filesystem.",
     subcommands = {
       VolumeCommand.Create.class,
       VolumeCommand.ListAll.class,
@@ -68,7 +67,7 @@ final class VolumeCommand extends CommandGroup {
 
   @Command(
       name = "create",
-      description = "Creates a volume on as many storage daemons as it has replicas.",
+      description = "Creates an empty volume.",
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep volume create photos --replicas 3 --min-replicas 2"})
   static final class Create implements Callable<Integer> {
@@ -82,19 +81,19 @@ final class VolumeCommand extends CommandGroup {
         names = "--replicas",
         paramLabel = "N",
         defaultValue = "3",
-        description = "1 to 7 (default: ${DEFAULT-VALUE})")
+        description = "number of copies of each file, from 1 to 7 (default: ${DEFAULT-VALUE})")
     private int replicas;
 
     @Option(
         names = "--min-replicas",
         paramLabel = "N",
-        description = "writes need this many replicas in step (default: a majority)")
+        description = "how many up-to-date replicas a write needs (default: a majority)")
     private Integer minReplicas;
 
     @Option(
         names = "--owner",
         paramLabel = "UID:GID",
-        description = "of the root directory (default: who runs this command)")
+        description = "owner of the root directory (default: the user who runs this command)")
     private String owner;
 
     @Option(
@@ -172,8 +171,8 @@ final class VolumeCommand extends CommandGroup {
   @Command(
       name = "info",
       description = {
-        "Shows a volume with the members of its replica sets.",
-        "Of several sets, it lists only those that are not well, unless --wide is given."
+        "Shows a volume, and the storage daemons that hold its replicas.",
+        "If the volume has several replica sets, it lists only those with a problem; --wide lists all."
       },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep volume info demo"})
@@ -244,7 +243,7 @@ final class VolumeCommand extends CommandGroup {
 
   @Command(
       name = "delete",
-      description = "Deletes a volume; with --force also one that has files.",
+      description = "Deletes a volume.",
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep volume delete photos --force"})
   static final class Delete implements Callable<Integer> {
@@ -253,7 +252,9 @@ final class VolumeCommand extends CommandGroup {
 
     @Mixin private VolumeName.Parameter volume;
 
-    @Option(names = "--force", description = "also if there are files in it")
+    @Option(
+        names = "--force",
+        description = "delete it even if it has files or snapshots, which are lost for good")
     private boolean force;
 
     @Override

@@ -23,7 +23,8 @@ import picocli.CommandLine.Spec;
     name = "rebuild",
     description = {
       "Makes the replicas of a volume on one disk equal to those on the others.",
-      "They serve no reads until every byte is compared. Writes need enough other replicas meanwhile."
+      "The replicas on that disk serve no reads until every byte is compared. Meanwhile, they"
+          + " do not count towards the volume's --min-replicas."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep volume rebuild photos --on storage-2"})
@@ -36,7 +37,7 @@ final class VolumeRebuildCommand implements Callable<Integer> {
       names = "--on",
       paramLabel = "DAEMON",
       required = true,
-      description = "the disk with the wrong bytes, by its name in: lockstep storage list")
+      description = "the storage daemon that has the wrong data, as lockstep storage list names it")
   private String daemon;
 
   @Override

@@ -33,9 +33,10 @@ import picocli.CommandLine.Option;
 @Command(
     name = "set",
     description = {
-      "Changes a volume that is in use.",
-      "While fewer replicas are in step than --min-replicas says, writes wait and reads go on.",
-      "Beyond --quota or --max-files, programs get EDQUOT. Snapshots do not count."
+      "Changes the settings of a volume. It can stay mounted, except for --acl.",
+      "While fewer than --min-replicas replicas are up to date, writes wait and reads go on.",
+      "Calls that would exceed --quota or --max-files fail with EDQUOT. Snapshots do not count"
+          + " towards these limits."
     },
     mixinStandardHelpOptions = true,
     footer = {"", "Example: lockstep volume set photos --quota 500GiB --max-files 1000000"})
@@ -51,37 +52,44 @@ final class VolumeSetCommand implements Callable<Integer> {
   @Option(
       names = "--replicas",
       paramLabel = "N",
-      description = "copies of each file, made or deleted in the background")
+      description =
+          "number of copies of each file, from 1 to 7; copies are made or deleted in the background")
   private Integer replicas;
 
   @Option(
       names = "--min-replicas",
       paramLabel = "N",
-      description = "writes need this many replicas in step (default with --replicas: a majority)")
+      description =
+          "how many up-to-date replicas a write needs; --replicas alone resets this to a majority")
   private Integer minReplicas;
 
   @Option(
       names = "--quota",
       paramLabel = "SIZE",
-      description = "the most that its files may occupy, counted once for all replicas; or none")
+      description =
+          "the most space that the files may use, counting one copy of each; none removes the limit")
   private String quota;
 
   @Option(
       names = "--max-files",
       paramLabel = "N",
-      description = "the most files and directories that it may have; or none")
+      description =
+          "the most files and directories that the volume may have; none removes the limit")
   private String maxFiles;
 
   @Option(
       names = "--acl",
       paramLabel = "on|off",
-      description = "access control lists; only while unmounted, and off only while empty")
+      description =
+          "turn POSIX access control lists on or off. The volume must be unmounted; to turn them"
+              + " off, it must also be empty.")
   private String acls;
 
   @Option(
       names = "--owner",
       paramLabel = "NAME",
-      description = "the provisioner, such as a Kubernetes, that may use it; or none")
+      description =
+          "let a Kubernetes driver use the volume: the name given to client add --provisioner, or none")
   private String owner;
 
   @Override

@@ -58,11 +58,25 @@ class ReferenceTest {
   }
 
   private String generate() {
-    for (CommandLine command : Main.commandLine().getSubcommands().values()) {
-      describe(command.getCommandSpec(), "##");
-      if (command.getCommandName().equals("mount")) {
-        describeBelow(
-            Main.commandLine("mount", "upgrade").getSubcommands().get("mount").getCommandSpec());
+    Map<String, CommandLine> commands = Main.commandLine().getSubcommands();
+    text.append("\n## Commands by task\n\n| task | commands |\n| --- | --- |\n");
+    for (CommandTable.Group group : CommandTable.GROUPS) {
+      String links =
+          group.commands().stream()
+              .map(CommandTable.Entry::name)
+              .filter(name -> !commands.get(name).getCommandSpec().usageMessage().hidden())
+              .map(name -> "[" + name + "](#" + name + ")")
+              .collect(Collectors.joining(", "));
+      text.append("| " + group.title() + " | " + links + " |\n");
+    }
+    for (CommandTable.Group group : CommandTable.GROUPS) {
+      text.append("\n## " + group.title() + "\n");
+      for (CommandTable.Entry command : group.commands()) {
+        describe(commands.get(command.name()).getCommandSpec(), "###");
+        if (command.name().equals("mount")) {
+          describeBelow(
+              Main.commandLine("mount", "upgrade").getSubcommands().get("mount").getCommandSpec());
+        }
       }
     }
     sharedTables.forEach((title, table) -> text.append("\n## " + title + "\n" + table));
@@ -70,7 +84,7 @@ class ReferenceTest {
   }
 
   private void describeBelow(CommandSpec command) {
-    command.subcommands().values().forEach(below -> describe(below.getCommandSpec(), "###"));
+    command.subcommands().values().forEach(below -> describe(below.getCommandSpec(), "####"));
   }
 
   private void describe(CommandSpec command, String level) {
@@ -84,7 +98,8 @@ class ReferenceTest {
     text.append("\n" + level + command.qualifiedName().replaceFirst("^lockstep", "") + "\n\n")
         .append(prose(command.usageMessage().description()))
         .append(links.isEmpty() ? "\n" : " Takes " + String.join(", ", links) + ".\n")
-        .append(table(own));
+        .append(table(own))
+        .append(footerTable(command));
     describeBelow(command);
   }
 
@@ -112,6 +127,21 @@ class ReferenceTest {
     return rows.isEmpty() ? "" : "\n| argument | meaning |\n| --- | --- |\n" + rows;
   }
 
+  /** A footer may explain terms before its example: a title with a colon, then two columns. */
+  private static String footerTable(CommandSpec command) {
+    StringBuilder table = new StringBuilder();
+    for (String line : command.usageMessage().footer()) {
+      if (line.endsWith(":")) {
+        String title = line.replace(":", "").toLowerCase(Locale.ROOT);
+        table.append("\n| " + title + " | meaning |\n| --- | --- |\n");
+      } else if (line.matches(" {2}\\S.*")) {
+        String[] cells = line.strip().split(" {2,}", 2);
+        table.append("| `" + cells[0] + "` | " + prose(cells[1]) + " |\n");
+      }
+    }
+    return table.toString();
+  }
+
   private static boolean isListed(ArgSpec argument) {
     return !argument.hidden()
         && !(argument instanceof OptionSpec option && (option.usageHelp() || option.versionHelp()));
@@ -128,7 +158,7 @@ class ReferenceTest {
     return "| `" + form.replace("|", "\\|") + "` | " + meaning + " |\n";
   }
 
-  private static String prose(String[] lines) {
+  private static String prose(String... lines) {
     return String.join(" ", lines).replaceAll("[|<*~]", "\\\\$0");
   }
 }

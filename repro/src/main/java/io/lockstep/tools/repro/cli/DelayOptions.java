@@ -12,7 +12,8 @@ final class DelayOptions {
       names = "--delay",
       paramLabel = "POINT=MS..MS",
       description =
-          "stop there at random: arrive, flush, wake (default 0..20), lock, unlock; repeatable")
+          "pause for a random time in this range at one step of the lock: arrive, flush, wake, lock"
+              + " or unlock; may be repeated (default: wake=0..20)")
   private List<String> delays = new ArrayList<>();
 
   Delays delays() throws UserError {

@@ -114,9 +114,9 @@ final class ReplicaReproductions {
         "A volume that never comes back after a crash, because memory and disk disagree.",
         "A storage daemon is killed again and again: idle, while programs write, in a snapshot, "
             + "while it is rebuilt, and while it starts.",
-        "It has the only replica of one volume, and one of "
-            + "three of another. Each round waits until all replicas are in step, and compares "
-            + "everything that was fsynced.",
+        "The daemon has the only replica of one volume, and one of the three replicas of another."
+            + " Each round waits until all replicas are in step, and compares everything that was"
+            + " fsynced.",
         "Exit code 0: nothing violated; 1: violated, or INCONCLUSIVE; 2: misuse. The "
             + "last line is the verdict."
       },
@@ -130,13 +130,13 @@ final class ReplicaReproductions {
         names = "--rounds",
         paramLabel = "N",
         defaultValue = "10",
-        description = "(default: ${DEFAULT-VALUE})")
+        description = "number of rounds (default: ${DEFAULT-VALUE})")
     private int rounds;
 
     @Option(
         names = "--seed",
         paramLabel = "N",
-        description = "of the random moments (default: another one each time)")
+        description = "seed for the random moments of the kills (default: a new one each time)")
     private Long seed;
 
     @Override

@@ -30,8 +30,9 @@ import picocli.CommandLine.Option;
 @Command(
     name = "repro",
     description = {
-      "Shows a bug of another system, and that it is not here.",
-      "With real processes, in a cluster of its own that is gone at the end."
+      "Reproduces a bug of another system, and tests Lockstep for it.",
+      "Each reproduction runs real processes in a temporary cluster. Its option --variant"
+          + " chooses between the other system's faulty logic and Lockstep's own."
     },
     subcommands = {
       ReproCommand.EagerLockReproduction.class,
@@ -53,9 +54,9 @@ final class ReproCommand extends CommandGroup {
       name = "eager-lock",
       description = {
         "A lock that stays for ever when descriptors are written and closed at once.",
-        "Many threads write and close one file on a mount of a cluster of its own, a "
-            + "second mount wants the file too, a third writes at the end. The load runs for "
-            + "longer, up to four times, if the case in question has not come up by then.",
+        "Many threads write and close one file on one mount, while a second mount competes for"
+            + " the file. A third mount writes at the end. If the race has not occurred within"
+            + " --seconds, the run lasts up to four times as long.",
         "Exit code 0: nothing violated; 1: violated, or INCONCLUSIVE; 2: misuse. The "
             + "last line is the verdict."
       },

@@ -43,7 +43,7 @@ final class SnapshotReproduction implements Callable<Integer> {
       names = "--threads",
       paramLabel = "N",
       defaultValue = "4",
-      description = "that read (default: ${DEFAULT-VALUE})")
+      description = "number of reading threads (default: ${DEFAULT-VALUE})")
   private int threads;
 
   @Override

@@ -30,10 +30,11 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "mount-storm",
     description = {
-      "A mount that waits for ever for the one before it.",
-      "Threads work in many volumes, and unmount and mount them again and again, while background "
-          + "workers drop the kernel's pages. One process serves all mounts. The load ends at the "
-          + "first violation, and runs up to a minute longer if the case in question has not come up.",
+      "A new mount that waits for ever for the previous mount of its volume.",
+      "Threads work in many volumes, and unmount and mount them again and again, while"
+          + " background workers drop the kernel's cached pages. One process serves all mounts. The"
+          + " run ends at the first violation, and lasts up to a minute longer if the race has not"
+          + " occurred.",
       "Exit code 0: nothing violated; 1: violated, or INCONCLUSIVE; 2: misuse. The "
           + "last line is the verdict."
     },
@@ -51,21 +52,21 @@ final class StormReproduction implements Callable<Integer> {
       names = "--mounts",
       paramLabel = "N",
       defaultValue = "20",
-      description = "at once, each of a volume of its own (default: ${DEFAULT-VALUE})")
+      description = "number of mounts, each with its own volume (default: ${DEFAULT-VALUE})")
   private int mounts;
 
   @Option(
       names = "--threads",
       paramLabel = "N",
       defaultValue = "32",
-      description = "that work, unmount and mount (default: ${DEFAULT-VALUE})")
+      description = "number of threads that work, unmount and mount (default: ${DEFAULT-VALUE})")
   private int threads;
 
   @Option(
       names = "--minutes",
       paramLabel = "TIME",
       defaultValue = "5",
-      description = "of load, like 0.5 (default: ${DEFAULT-VALUE})")
+      description = "how long to run, like 0.5 or 30s (default: ${DEFAULT-VALUE} minutes)")
   private String minutes;
 
   @Override

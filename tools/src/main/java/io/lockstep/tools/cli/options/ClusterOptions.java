@@ -35,21 +35,25 @@ public final class ClusterOptions {
       preprocessor = SameAgain.class,
       paramLabel = "HOST:PORT[,HOST:PORT...]",
       description =
-          "masters of the cluster (default: that of --dir, LOCKSTEP_MASTER, the latest quickstart)")
+          "addresses of the cluster's masters (default: from --dir, else LOCKSTEP_MASTER, else from"
+              + " the quickstart or machine that you started last)")
   private String master;
 
   @Option(
       names = "--dir",
       preprocessor = SameAgain.class,
       paramLabel = "DIR",
-      description = "the directory of a quickstart")
+      description = "use the cluster of the quickstart or machine that has this directory")
   private Path directory;
 
   @Option(
       names = "--secret-file",
       preprocessor = SameAgain.class,
       paramLabel = "FILE",
-      description = "the cluster's secret (default: LOCKSTEP_SECRET_FILE, that of the quickstart)")
+      description =
+          "file with the cluster's secret or this machine's certificate (default: from --dir if"
+              + " that is given without --master, else LOCKSTEP_SECRET_FILE, else that of the quickstart"
+              + " or machine)")
   private Path secretFile;
 
   public AdminConnection connect() throws UserError {

@@ -13,40 +13,51 @@ public final class DaemonOptions {
   @Option(
       names = "--config",
       paramLabel = "FILE",
-      description = "YAML file with these settings under the same names; flags win over it")
+      description =
+          "read settings from this YAML file, whose keys are the options without the leading"
+              + " dashes; the command line overrides it")
   private Path config;
 
-  @Option(names = "--data", paramLabel = "DIR", description = "its directory")
+  @Option(
+      names = "--data",
+      paramLabel = "DIR",
+      description = "the directory in which the daemon keeps its data")
   private Path data;
 
   @Option(
       names = "--host",
       paramLabel = "HOST",
-      description = "listen on it (default: 127.0.0.1); others need a certificate")
+      description =
+          "the address to listen on; any but loopback needs a certificate in --secret-file (default: 127.0.0.1)")
   private String host;
 
   @Option(
       names = "--address",
       paramLabel = "HOST",
-      description = "where others reach it, if that is not --host")
+      description = "the address at which other processes reach the daemon (default: --host)")
   private String address;
 
   @Option(
       names = "--port",
       paramLabel = "PORT",
-      description = "listen on it (default: the one it had, at first a free one of 20000-29999)")
+      description =
+          "the port to listen on (default: a free one from 20000 to 29999, which later starts reuse)")
   private Integer port;
 
   @Option(
       names = "--secret-file",
       paramLabel = "FILE",
-      description = "the cluster's secret, or a key with its certificate; mode 0600")
+      description =
+          "file with the cluster's secret, or with a key and its certificate; only its owner may"
+              + " have access (mode 0600)")
   private Path secretFile;
 
   @Option(
       names = "--metrics",
       paramLabel = "[HOST:]PORT",
-      description = "serve /metrics and /health there (default: nowhere; HOST: 127.0.0.1)")
+      description =
+          "serve /metrics and /health over HTTP on this port; HOST is 127.0.0.1 unless given"
+              + " (default: not served)")
   private String metrics;
 
   @Mixin private ProcessOptions process;

@@ -15,7 +15,8 @@ public final class DiskClassOption {
   @Option(
       names = NAME,
       paramLabel = "CLASS",
-      description = "keep its replicas on the disks of this class; none = on any disks")
+      description =
+          "keep the volume's replicas on disks of this class, such as ssd; none allows all disks")
   private String word;
 
   /** Returns an empty class for {@code none}. */

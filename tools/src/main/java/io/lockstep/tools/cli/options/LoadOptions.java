@@ -13,14 +13,14 @@ public final class LoadOptions {
       names = "--threads",
       paramLabel = "N",
       defaultValue = "8",
-      description = "that work at once (default: ${DEFAULT-VALUE})")
+      description = "number of threads (default: ${DEFAULT-VALUE})")
   private int threads;
 
   @Option(
       names = "--seconds",
       paramLabel = "TIME",
       defaultValue = "30",
-      description = "how long it runs (default: ${DEFAULT-VALUE})")
+      description = "how long to run (default: ${DEFAULT-VALUE} seconds)")
   private String seconds;
 
   public int threads(int min, int max) throws UserError {

@@ -13,27 +13,29 @@ public final class MasterOptions {
       names = "--join",
       paramLabel = "HOST:PORT[,HOST:PORT...]",
       description =
-          "masters of the cluster to join; if the directory is not new, where to look for masters that have moved")
+          "join the cluster of these masters. A master that has already joined uses the list to"
+              + " find masters whose addresses have changed.")
   private String join;
 
   @Option(
       names = "--masters-max",
       paramLabel = "N",
-      description = "join only a cluster with fewer masters (default: any)")
+      description = "join only if the cluster has fewer than N masters (default: no limit)")
   private Integer mastersMax;
 
   @Option(
       names = "--name",
       paramLabel = "NAME",
-      description = "how listings call it, for ever (default: the name of its directory)")
+      description =
+          "name of the master, which cannot be changed later (default: the name of the --data directory)")
   private String name;
 
   @Option(
       names = "--log-entries",
       paramLabel = "N",
       description = {
-        "delete older log entries after so many new ones, or KiB (default: 50000). A master that "
-            + "was away for longer copies all names from another one."
+        "trim the log of metadata changes each time it has grown by N entries or N KiB (default:"
+            + " 50000). A master that has missed trimmed entries copies all metadata from another one."
       })
   private Integer logEntries;
 

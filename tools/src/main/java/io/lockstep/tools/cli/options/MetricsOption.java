@@ -12,8 +12,9 @@ public final class MetricsOption {
       names = "--metrics",
       paramLabel = "[HOST:]PORT|off",
       description =
-          "processes that start from now on serve /metrics and /health: the master on this port,"
-              + " the others on the next ones (default: as before, at first off; HOST: 127.0.0.1)")
+          "serve /metrics and /health over HTTP: the master on PORT, the other processes on the"
+              + " following ports. HOST is 127.0.0.1 unless given. The setting is remembered, and applies"
+              + " to each process from its next start (default: off).")
   private String first;
 
   /** For init and join, which refuse a directory that is in use, and must then change nothing. */

@@ -21,12 +21,15 @@ public final class MountArguments {
 
   @Parameters(
       paramLabel = "VOLUME[/SUBDIR]",
-      description =
-          "what to mount, or VOLUME@SNAPSHOT[/SUBDIR] to read a snapshot; in fstab and for mount(8): HOST[,HOST]:/VOLUME[/SUBDIR]",
+      description = {
+        "the volume, or one directory of it.",
+        "VOLUME@SNAPSHOT[/SUBDIR] mounts a snapshot.",
+        "HOST[,HOST]:/VOLUME[/SUBDIR] also names the masters, as in fstab."
+      },
       converter = SourceConverter.class)
   private MountSource source;
 
-  @Parameters(paramLabel = "DIR", description = "an empty directory")
+  @Parameters(paramLabel = "DIR", description = "the mount point, an empty directory")
   private Path directory;
 
   @Option(
@@ -34,9 +37,8 @@ public final class MountArguments {
       paramLabel = "OPTION",
       split = ",",
       description = {
-        "with commas or repeated; besides those of mount(8): ro, allow_other, nonempty,"
-            + " handover, exclusive, cache=coherent|loose, writeback=on|off, names=behind|sync,"
-            + " bg, hard, soft, timeout=TIME, lease-idle=TIME, metrics=[HOST:]PORT, relatime"
+        "mount options, separated by commas or each with its own -o: those listed below, and"
+            + " generic ones such as noexec. handover, writeback=off, sync and dirsync imply names=sync."
       })
   private List<String> options = new ArrayList<>();
 

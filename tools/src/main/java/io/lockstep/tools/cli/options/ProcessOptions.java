@@ -5,16 +5,21 @@ import picocli.CommandLine.Option;
 
 /** The ready file, log file and stop condition of a process. Confined to its command. */
 final class ProcessOptions {
-  @Option(names = "--ready-file", paramLabel = "FILE", description = "written when it is usable")
+  @Option(
+      names = "--ready-file",
+      paramLabel = "FILE",
+      description = "write this file once the process is ready to serve")
   private Path readyFile;
 
   @Option(
       names = "--log-file",
       paramLabel = "FILE",
-      description = "log there, rotated (default: stderr)")
+      description = "log to this file, and rotate it (default: stderr)")
   private Path logFile;
 
-  @Option(names = "--stop-with-stdin", description = "stop when stdin ends without a line")
+  @Option(
+      names = "--stop-with-stdin",
+      description = "stop when stdin is closed, unless a newline was read from it first")
   private boolean stopWithStdin;
 
   /** The file to write when the process is ready; null = none. */

@@ -17,7 +17,8 @@ public final class SegmentSizeOption {
   @Option(
       names = NAME,
       paramLabel = "SIZE",
-      description = "larger files go on in parts of this size, on other disks (a new volume: 4GiB)")
+      description =
+          "split files above this size into segments, which can be on different disks (4GiB in a new volume)")
   private String size;
 
   /** Has the size, if one was given. It is rounded up to whole MiB, so that 1GB works, too. */

@@ -10,20 +10,23 @@ public final class TargetOptions {
   @Option(
       names = {"--to", "--from"},
       paramLabel = "TARGET",
-      description = "a directory, or s3:https://HOST/BUCKET[/PREFIX] (default: RESTIC_REPOSITORY)")
+      description =
+          "where the backups are: a directory, or s3:https://HOST/BUCKET[/PREFIX] (default: RESTIC_REPOSITORY)")
   private String text;
 
   @Option(
       names = "--password-file",
       paramLabel = "FILE",
       description =
-          "has the password of the backups (default: RESTIC_PASSWORD_FILE, RESTIC_PASSWORD)")
+          "file with the password of the backups (default: RESTIC_PASSWORD_FILE, else RESTIC_PASSWORD)")
   private Path passwordFile;
 
   @Option(
       names = "--credentials-file",
       paramLabel = "FILE",
-      description = "has the keys for S3, like ~/.aws/credentials (default: the AWS_ variables)")
+      description =
+          "file with the keys for S3, in the format of ~/.aws/credentials (default: the AWS_"
+              + " environment variables)")
   private Path keysFile;
 
   public Target target() throws UserError {

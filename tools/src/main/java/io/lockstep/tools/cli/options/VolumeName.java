@@ -52,7 +52,10 @@ public record VolumeName(String text) {
 
   /** The volume that a command works on. Confined to its command. */
   public static final class Parameter {
-    @Parameters(paramLabel = "NAME", description = "of the volume", converter = Converter.class)
+    @Parameters(
+        paramLabel = "NAME",
+        description = "name of the volume",
+        converter = Converter.class)
     private VolumeName name;
 
     public VolumeName name() {
@@ -65,7 +68,7 @@ public record VolumeName(String text) {
     @Option(
         names = "--volume",
         paramLabel = "NAME",
-        description = "only this volume",
+        description = "show only this volume",
         converter = Converter.class)
     private VolumeName name;
 

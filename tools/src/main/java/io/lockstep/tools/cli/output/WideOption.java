@@ -6,7 +6,7 @@ import picocli.CommandLine.Option;
 
 /** {@code --wide}: adds columns that few users need. Confined to its command. */
 public final class WideOption {
-  @Option(names = "--wide", description = "also ids, numbers and addresses")
+  @Option(names = "--wide", description = "show more details, such as ids and addresses")
   private boolean wide;
 
   public boolean isGiven() {
