@@ -33,6 +33,7 @@ final class Hunt {
   private final Map<RareBranch, Long> countsBefore =
       Stream.of(RareBranch.values()).collect(Collectors.toMap(mark -> mark, RareBranch::count));
   private int seeds;
+  private int shipped;
   private long faults;
   private long virtualNs;
 
@@ -51,6 +52,7 @@ final class Hunt {
         .toList()
         .forEach(CompletableFuture::join);
     printCoverage();
+    out.println(shipped + " of " + seeds + " seeds had all shipped settings");
     out.println(summary());
     return violated();
   }
@@ -75,12 +77,12 @@ final class Hunt {
 
   private void runSeeds(Duration duration) {
     do {
-      Recipe recipe = Recipe.of(next.getAndIncrement());
-      Simulation.Result result = recipe.simulation(variants.get()).run(note -> {});
+      Recipe recipe = Swarm.recipe(next.getAndIncrement());
+      Simulation.Result result = new Simulation(recipe, variants.get()).run(note -> {});
       if (!result.isOk()) {
         out.println(verdict(recipe, result));
       }
-      if (count(result) % PROGRESS_SEEDS == 0) {
+      if (count(recipe, result) % PROGRESS_SEEDS == 0) {
         out.println(summary());
       }
     } while (System.nanoTime() - startNs < duration.toNanos()
@@ -100,7 +102,8 @@ final class Hunt {
         "replay: lockstep simulate --replay " + recipe.seed() + " --trace");
   }
 
-  private synchronized int count(Simulation.Result result) {
+  private synchronized int count(Recipe recipe, Simulation.Result result) {
+    shipped += recipe.hasShippedSettings() ? 1 : 0;
     if (!result.isOk()) {
       violated.add(result.seed());
     }

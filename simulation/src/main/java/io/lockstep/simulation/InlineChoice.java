@@ -1,27 +1,22 @@
 package io.lockstep.simulation;
 
-import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.storage.store.InlineLimits;
-import java.util.SplittableRandom;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /** Chooses the limits of inline objects (P35) for a seed. Immutable. */
 final class InlineChoice {
-  /** From this seed on, seven in eight have inline objects. */
-  static final long FIRST_SEED = 1_798_822_000_000L;
 
   private InlineChoice() {}
 
   /** One run of a daemon in three has limits of its own, so members differ in what is a row. */
-  static void apply(long seed, Variants variants) {
-    SplittableRandom random = new SplittableRandom(seed - FIRST_SEED);
-    if (seed >= FIRST_SEED && random.nextInt(8) > 0) {
-      InlineLimits usual = any(random);
-      variants.withInline(() -> random.nextInt(3) == 0 ? any(random) : usual);
-    }
+  static Supplier<InlineLimits> limits(Random random) {
+    InlineLimits usual = any(random);
+    return () -> random.nextInt(3) == 0 ? any(random) : usual;
   }
 
-  private static InlineLimits any(SplittableRandom random) {
+  private static InlineLimits any(Random random) {
     if (random.nextInt(4) == 0) {
       return InlineLimits.PRODUCTION;
     }
@@ -35,7 +30,7 @@ final class InlineChoice {
         aboutNs / 2 + random.nextLong(aboutNs));
   }
 
-  private static int pick(SplittableRandom random, int... all) {
+  private static int pick(Random random, int... all) {
     return all[random.nextInt(all.length)];
   }
 }

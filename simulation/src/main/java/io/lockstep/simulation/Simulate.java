@@ -2,6 +2,7 @@ package io.lockstep.simulation;
 
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.work.BurstWork;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,34 +32,34 @@ public final class Simulate {
           "       lockstep simulate [--seeds N] [--seed S] [--operations N] [--faults A,B,...]",
           "                         [--all] [--minutes M] [--keep-going] [--trace]",
           "",
-          "Runs whole clusters of production classes (masters, storage daemons, two or three",
-          "mounts with applications) in one thread on virtual time, while faults happen as the"
-              + " seed",
-          "has it. Then the faults stop, everything must come to rest, and checkers look at what",
-          "applications saw and at what is on the disks. A seed replays exactly.",
+          "Tests simulated clusters under random faults. Each runs the real code of masters, storage",
+          "daemons and mounts in one thread, on virtual time. When the faults end, the cluster must",
+          "recover. The simulator then checks what applications saw, and what is on the disks.",
+          "With the same build of Lockstep, a seed repeats its run exactly.",
           "",
           "  --hunt TIME     run new, short seeds on all cores, for example for 90s, 20min or 2h;",
-          "                  each seed chooses its own cluster, features, work and faults",
+          "                  each seed chooses its own cluster, features, work and faults;",
+          "                  even seeds keep all the settings with which Lockstep is shipped",
           "  --replay S      run one seed of a hunt again",
           "  --seeds N       run N seeds (default 20)",
-          "  --seed S        the first one (default 1; a hunt takes one from the clock)",
-          "  --minutes M     instead of a count: as many seeds as fit",
-          "  --operations N  of applications, per seed (default 1000, with --bursts 250)",
-          "  --faults LIST   some of these kinds happen, as chance has it; \"\" for none, of:",
+          "  --seed S        the first seed (default 1; a hunt takes one from the clock)",
+          "  --minutes M     run seeds for M minutes, instead of --seeds",
+          "  --operations N  file operations in each seed (default 1000, with --bursts 250)",
+          "  --faults LIST   the kinds of faults from which each seed chooses, or \"\" for none:",
           kinds(EnumSet.allOf(Fault.class)),
           "                  default:",
           kinds(Fault.usual()),
-          "  --all           all of the faults named, not some of them",
+          "  --all           use every kind in --faults, instead of a random choice",
           "  --snapshots     some applications make snapshots",
-          "  --trees         the applications build trees, and the mounts write names behind",
+          "  --trees         the applications build directory trees",
           "  --images        the applications scatter small writes over large files",
           "  --scans         the applications read a whole tree, and change its files and names",
           "  --bursts        files get a few changes and are then left alone, on 1 to 3 replicas;",
           "                  unless --all is given, AIMED is among the faults",
-          "  --sets          tiny replica sets on three to six daemons: the volume keeps growing",
-          "  --moves         the same on five daemons, with repairs, moves, a lost disk, 1 to 4 replicas",
+          "  --sets          use tiny replica sets on 3 to 6 daemons, so that sets keep being added",
+          "  --moves         like --sets on 5 daemons, while replicas move and a disk is lost",
           "  --keep-going    do not stop at the first violation",
-          "  --trace         tell everything that happens",
+          "  --trace         print every event",
           "",
           "examples:",
           "  lockstep simulate --hunt 20min",
@@ -116,12 +117,12 @@ public final class Simulate {
     if (hunt != null) {
       return new Hunt(out, Variants::production, first, keepGoing).run(hunt).isEmpty() ? 0 : 1;
     }
-    return replay ? replay(Recipe.of(first)) : runSeeds();
+    return replay ? replay(Swarm.recipe(first)) : runSeeds();
   }
 
   private int replay(Recipe recipe) {
     Simulation.Result result =
-        recipe.simulation(Variants.production()).run(trace ? out::println : note -> {});
+        new Simulation(recipe, Variants.production()).run(trace ? out::println : note -> {});
     if (!result.isOk()) {
       result.story().forEach(out::println);
     }
@@ -190,15 +191,16 @@ public final class Simulate {
     if (trees) {
       simulation.withTrees();
     }
+    if (images) {
+      simulation.withImages();
+    }
     if (scans) {
       simulation.withScans();
     }
     if (bursts) {
       simulation.withBursts();
     }
-    if (images) {
-      simulation.withImages();
-    }
+
     return snapshots ? simulation.withSnapshots() : simulation;
   }
 

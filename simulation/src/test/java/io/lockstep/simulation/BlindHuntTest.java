@@ -23,9 +23,9 @@ class BlindHuntTest {
   @Test
   @Tag("soak")
   void huntFindsNineOfTenPastBugs() {
-    long first = Long.getLong("seed", 1);
+    Seeds all = Seeds.where(recipe -> true).from(Long.getLong("seed", 1));
     List<PastBug> missed =
-        Stream.of(PastBug.values()).parallel().filter(bug -> !isFound(bug, first)).toList();
+        Stream.of(PastBug.values()).parallel().filter(bug -> !isFound(bug, all)).toList();
     System.out.println("missed: " + missed);
     assertThat(missed).hasSizeLessThanOrEqualTo(PastBug.values().length / 10);
   }
@@ -33,39 +33,25 @@ class BlindHuntTest {
   /** Those that many seeds find, so that a change of the seeds costs the gate little. */
   @ParameterizedTest
   @CsvSource({
-    "SHARES_TOKEN, 2",
-    "COPY_GROWS_EARLY, 4",
-    "HEAL_EMPTIES_LOST_COPY, 11",
-    "WRITE_OUTLIVES_LEASE, 82",
-    "SOURCE_WITHOUT_CHECKSUMS, 2",
-    "TWO_SENDERS, 11",
-    "HEAL_FROM_RESTARTED_SOURCE, 96",
-    "NO_FENCE, 29",
-    "UNCHECKED_FIRST, 58"
+    "SHARES_TOKEN, 1",
+    "COPY_GROWS_EARLY, 1",
+    "HEAL_EMPTIES_LOST_COPY, 1",
+    "WRITE_OUTLIVES_LEASE, 1",
+    "SOURCE_WITHOUT_CHECKSUMS, 1",
+    "TWO_SENDERS, 1",
+    "HEAL_FROM_RESTARTED_SOURCE, 1",
+    "NO_FENCE, 1",
+    "UNCHECKED_FIRST, 1"
   })
   void watchesSeeABugBeforeAnyProgramDoes(PastBug bug, long first) {
-    assertThat(isFound(bug, first)).isTrue();
+    Seeds storms = Seeds.of(Workload.BURSTS).and(recipe -> recipe.faults().contains(Fault.STORM));
+
+    assertThat(isFound(bug, storms.from(first))).isTrue();
   }
 
-  private static boolean isFound(PastBug bug, long first) {
-    for (long seed = first; seed < first + SEEDS; seed++) {
-      List<String> problems = problems(seed, Set.of(bug));
-      if (!problems.isEmpty()) {
-        System.out.println(bug + ": seed " + seed + ": " + problems.get(0));
-        if (!HuntTest.fixedSeeds().contains(seed)) {
-          assertThat(problems(seed, Set.of())).as("simulate --replay %d", seed).isEmpty();
-        }
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private static List<String> problems(long seed, Set<PastBug> bugs) {
-    return Recipe.of(seed)
-        .simulation(PastBug.planted(bugs))
-        .endingEarly()
-        .run(note -> {})
-        .problems();
+  private static boolean isFound(PastBug bug, Seeds seeds) {
+    return seeds
+        .atMost(SEEDS)
+        .find(bug, seed -> Seeds.run(seed, PastBug.planted(Set.of(bug))).problems());
   }
 }

@@ -3,10 +3,12 @@ package io.lockstep.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
-import io.lockstep.simulation.AimedFaults.Plot;
 import io.lockstep.simulation.cluster.PlantedSizeRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.explore.SizeVariant;
+import io.lockstep.simulation.faults.AimedFaults.Plot;
+import io.lockstep.simulation.faults.FaultRounds;
+import io.lockstep.simulation.work.BurstWork;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
@@ -54,10 +56,9 @@ class BurstsTest {
   }
 
   private static List<String> problems(long seed, SizeVariant variant, Plot plot) {
-    return bursts(seed, PlantedSizeRules.variants(variant.rules()), Set.of())
-        .withPlot(plot)
-        .run(note -> {})
-        .problems();
+    Simulation simulation = bursts(seed, PlantedSizeRules.variants(variant.rules()), Set.of());
+    simulation.part(FaultRounds.class).orElseThrow().follow(plot);
+    return simulation.run(note -> {}).problems();
   }
 
   @Test

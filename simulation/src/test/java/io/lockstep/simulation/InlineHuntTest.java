@@ -1,35 +1,21 @@
 package io.lockstep.simulation;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.simulation.cluster.Variants;
-import java.util.List;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs seeds of the hunt that have inline objects (P35). */
 class InlineHuntTest {
-  private static final int SEEDS_MAX = 100;
+  private static final Seeds SEEDS = Seeds.of(Workload.BURSTS).and(Recipe::hasShippedSettings);
 
-  private static void run(long index) {
-    long seed = InlineChoice.FIRST_SEED + index;
-    Simulation simulation = Recipe.of(seed).simulation(Variants.production()).endingEarly();
-    assertThat(simulation.run(note -> {}).problems()).as("simulate --replay %d", seed).isEmpty();
-  }
-
-  @Test
-  void fixedSeedsPass() {
-    List<RareBranch> marks =
-        List.of(
-            RareBranch.INLINE_WRITTEN_OUT_WHEN_DUE,
-            RareBranch.INLINE_WRITTEN_OUT_AT_ONCE,
-            RareBranch.INLINE_OUTLIVES_RUN);
-    List<Long> before = marks.stream().map(RareBranch::count).toList();
-    LongStream.of(18, 19, 35).forEach(InlineHuntTest::run);
-    assertThat(marks).allMatch(mark -> mark.count() > before.get(marks.indexOf(mark)));
+  @ParameterizedTest
+  @EnumSource(
+      names = {"INLINE_WRITTEN_OUT_WHEN_DUE", "INLINE_WRITTEN_OUT_AT_ONCE", "INLINE_OUTLIVES_RUN"})
+  void shippedSettingsReach(RareBranch mark) {
+    SEEDS.assertReach(mark);
   }
 
   @Test
@@ -49,9 +35,6 @@ class InlineHuntTest {
   }
 
   private static void assertFound(Patch bug) {
-    String failure =
-        bug.assertCaughtBy(() -> LongStream.range(0, SEEDS_MAX).forEach(InlineHuntTest::run));
-    System.out.println(failure);
-    assertThat(failure).contains("P35");
+    SEEDS.showing("P35").assertFind(bug);
   }
 }

@@ -74,6 +74,7 @@ class ModulesTest {
           parts("metadata.server", "context", "sessions", "sets", "snapshots", "names"),
           parts("storage.server", "disk", "objects", "replicas", "repair"),
           parts("tools.cli", "output", "options", "views", "doctor"),
+          parts("simulation", "run", "work", "invariants", "faults", "drills", "large"),
           List.of(
               "fs.names",
               "fs.calls",
@@ -93,6 +94,8 @@ class ModulesTest {
           "fs.vfs.Threads",
           "fs.vfs.VfsOptions",
           "metadata.server.MasterAgents",
+          "simulation.Cells",
+          "simulation.Fault",
           "storage.server.DaemonCounters",
           "storage.server.StorageDaemonOptions",
           "storage.server.Upkeep");

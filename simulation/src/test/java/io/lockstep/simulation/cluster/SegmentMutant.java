@@ -105,6 +105,10 @@ public enum SegmentMutant {
     this.patch = patch;
   }
 
+  public Patch patch() {
+    return patch;
+  }
+
   public void run(Patch.Scenario scenario) {
     patch.run(scenario);
   }

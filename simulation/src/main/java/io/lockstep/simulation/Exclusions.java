@@ -1,0 +1,125 @@
+package io.lockstep.simulation;
+
+import static io.lockstep.simulation.Feature.CALL_TIMEOUTS;
+import static io.lockstep.simulation.Feature.CLASSES;
+import static io.lockstep.simulation.Feature.CLEARED_LEASES;
+import static io.lockstep.simulation.Feature.CLONES;
+import static io.lockstep.simulation.Feature.DISK_ROLLBACKS;
+import static io.lockstep.simulation.Feature.DRAINS;
+import static io.lockstep.simulation.Feature.HEALTHY;
+import static io.lockstep.simulation.Feature.MASTER_ROLLBACKS;
+import static io.lockstep.simulation.Feature.MOVES;
+import static io.lockstep.simulation.Feature.NAMES_SYNC;
+import static io.lockstep.simulation.Feature.NO_INLINE;
+import static io.lockstep.simulation.Feature.ONLY_ORDERLY_STOPS;
+import static io.lockstep.simulation.Feature.ORDERLY_STOPS;
+import static io.lockstep.simulation.Feature.OTHER_INLINE_LIMITS;
+import static io.lockstep.simulation.Feature.OTHER_TIMERS;
+import static io.lockstep.simulation.Feature.QUOTAS;
+import static io.lockstep.simulation.Feature.REPLICA_COUNTS;
+import static io.lockstep.simulation.Feature.RESTORE;
+import static io.lockstep.simulation.Feature.REVERT;
+import static io.lockstep.simulation.Feature.ROT;
+import static io.lockstep.simulation.Feature.SCRUBS;
+import static io.lockstep.simulation.Feature.SEGMENT_SIZES;
+import static io.lockstep.simulation.Feature.SETS;
+import static io.lockstep.simulation.Feature.SHORT_DEADLINES;
+import static io.lockstep.simulation.Feature.SNAPSHOTS;
+import static io.lockstep.simulation.Feature.THIRD_LEVEL;
+import static io.lockstep.simulation.Feature.THREE_MASTERS;
+import static io.lockstep.simulation.Feature.UPGRADE;
+import static io.lockstep.simulation.Workload.BURSTS;
+import static io.lockstep.simulation.Workload.IMAGES;
+import static io.lockstep.simulation.Workload.LARGE_FILES;
+import static io.lockstep.simulation.Workload.OLD_LOGS;
+import static io.lockstep.simulation.Workload.OUTAGES;
+import static io.lockstep.simulation.Workload.RESTORES;
+import static io.lockstep.simulation.Workload.SHARED_FILES;
+import static io.lockstep.simulation.Workload.TREES;
+import static io.lockstep.simulation.Workload.WATCHED_FILES;
+
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * The table of the workloads and features that no seed combines. All other pairs meet in a hunt.
+ * Immutable.
+ */
+final class Exclusions {
+  /** Nothing of one side meets anything of the other. */
+  private record Row(Set<? extends Enum<?>> these, Set<? extends Enum<?>> those, String reason) {
+    boolean parts(Enum<?> one, Enum<?> other) {
+      return (these.contains(one) && those.contains(other))
+          || (these.contains(other) && those.contains(one));
+    }
+  }
+
+  private static final Set<Feature> COMMANDS =
+      Set.of(SEGMENT_SIZES, QUOTAS, SCRUBS, DRAINS, REPLICA_COUNTS, CLEARED_LEASES, UPGRADE, MOVES);
+  private static final Set<Feature> DRILLS = Set.of(ROT, REVERT, RESTORE, CLONES);
+  private static final Set<Feature> FAULTS =
+      Set.of(DISK_ROLLBACKS, MASTER_ROLLBACKS, ORDERLY_STOPS);
+
+  /** Their checkers know each cause for which a call may fail or wait. */
+  private static final Set<Enum<?>> STRICT =
+      Set.of(HEALTHY, ONLY_ORDERLY_STOPS, OUTAGES, LARGE_FILES);
+
+  private static final Set<Workload> DRILLED = Set.of(RESTORES, OLD_LOGS);
+
+  private static final List<Row> TABLE =
+      List.of(
+          new Row(STRICT, COMMANDS, "a command may fail or delay a call"),
+          new Row(STRICT, FAULTS, "a further fault may fail or delay a call"),
+          new Row(STRICT, DRILLS, "a drill needs commands during the work, or brings faults"),
+          new Row(Set.of(OUTAGES, ONLY_ORDERLY_STOPS), Set.of(CALL_TIMEOUTS), "calls must wait"),
+          new Row(
+              Set.of(OUTAGES, ONLY_ORDERLY_STOPS),
+              Set.of(SNAPSHOTS, SETS),
+              "their applications allow for errors"),
+          new Row(Set.of(ONLY_ORDERLY_STOPS), Set.of(OTHER_TIMERS), "short timeouts end sessions"),
+          new Row(Set.of(LARGE_FILES), Set.of(SNAPSHOTS), "the workload makes its own"),
+          new Row(Set.of(WATCHED_FILES), COMMANDS, "the model of caches knows no commands"),
+          new Row(Set.of(WATCHED_FILES), DRILLS, "the watcher would judge a reverted volume"),
+          new Row(DRILLED, COMMANDS, "the workload is a drill, and commands end before drills"),
+          new Row(DRILLED, FAULTS, "the workload is a drill, and these faults end before drills"),
+          new Row(DRILLED, DRILLS, "the workload leaves files that other drills cannot compare"),
+          new Row(DRILLED, Set.of(SNAPSHOTS), "no application would have the time to make one"),
+          new Row(allBut(WATCHED_FILES), Set.of(HEALTHY), "only the watcher gets stricter by it"),
+          new Row(allBut(LARGE_FILES), Set.of(THIRD_LEVEL), "UPGRADE has the earlier levels"),
+          new Row(
+              allBut(BURSTS, SHARED_FILES, IMAGES),
+              Set.of(ORDERLY_STOPS, ONLY_ORDERLY_STOPS),
+              "these stops are aimed at unsynced writes to open files"),
+          new Row(Set.of(TREES), Set.of(NAMES_SYNC), "the workload is about writing behind"),
+          new Row(Set.of(MOVES), Set.of(REPLICA_COUNTS), "moves change the number themselves"),
+          new Row(
+              Set.of(MOVES),
+              Set.of(DISK_ROLLBACKS, ORDERLY_STOPS),
+              "the last good copy might be on the disk that is lost"),
+          new Row(
+              Set.of(CLONES),
+              Set.of(MOVES, REPLICA_COUNTS),
+              "a clone keeps the number of replicas that its origin had for a moment"),
+          new Row(
+              Set.of(CLONES), Set.of(RESTORE), "a restore leaves unfinished clones to an operator"),
+          new Row(Set.of(RESTORE), Set.of(THREE_MASTERS), "that drill restores only one master"),
+          new Row(Set.of(CLASSES), Set.of(UPGRADE), "earlier levels have no classes"),
+          new Row(
+              Set.of(CLASSES),
+              Set.of(ROT, RESTORE),
+              "these drills do not wait for moves between classes"),
+          new Row(Set.of(CALL_TIMEOUTS), Set.of(SHORT_DEADLINES), "both set the deadlines"),
+          new Row(Set.of(NO_INLINE), Set.of(OTHER_INLINE_LIMITS), "both set the limits of rows"));
+
+  private Exclusions() {}
+
+  /** Whether a seed may have both of these workloads or features. */
+  static boolean allow(Enum<?> one, Enum<?> other) {
+    return TABLE.stream().noneMatch(row -> row.parts(one, other));
+  }
+
+  private static Set<Workload> allBut(Workload first, Workload... rest) {
+    return EnumSet.complementOf(EnumSet.of(first, rest));
+  }
+}
