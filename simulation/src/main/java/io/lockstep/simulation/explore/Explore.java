@@ -109,6 +109,7 @@ public final class Explore implements Callable<Integer> {
   public static void main(String[] args) {
     CommandSpec explore =
         CommandSpec.create()
+            .mixinStandardHelpOptions(true)
             .addSubcommand("eager-lock", new CommandLine(new Explore()))
             .addSubcommand("outage", new CommandLine(new ExploreOutage()))
             .addSubcommand("repair", new CommandLine(new ExploreRepair()))

@@ -169,7 +169,7 @@ final class VolumeSetCommand implements Callable<Integer> {
     if (row.getReplicas() == 1) {
       err.println("warning: with one replica, the files on a lost disk are lost");
     } else if (row.getMinReplicas() == row.getReplicas()) {
-      err.println("warning: writes need all replicas, so they fail while a disk is away");
+      err.println("warning: writes need all replicas, so they wait while a disk is away");
     }
     err.flush();
   }

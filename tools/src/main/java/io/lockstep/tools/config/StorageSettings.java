@@ -19,8 +19,8 @@ import java.util.regex.Pattern;
  * @param masters host:port of each master
  * @param secretFile the file with the cluster's secret
  * @param name shown in listings; empty = the name of the last run, else that of its directory
- * @param machine two replicas of a file are never on one machine; empty = the host, if that is not
- *     a loopback address
+ * @param machine two replicas of a file are never on one machine; empty = the daemon counts as a
+ *     machine of its own
  * @param upkeep scrub and quarantine
  * @param metrics where to serve metrics, or null
  * @param readyFile written when the daemon is ready, or null
