@@ -20,8 +20,11 @@ public final class FeatureLevel {
   /** Of version 0.4. */
   public static final int FOURTH = 4;
 
+  /** Of version 0.5. */
+  public static final int FIFTH = 5;
+
   /** The highest level that this software knows. A new cluster begins at it. */
-  public static final int HIGHEST = FOURTH;
+  public static final int HIGHEST = FIFTH;
 
   private FeatureLevel() {}
 
