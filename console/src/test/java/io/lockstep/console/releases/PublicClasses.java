@@ -112,7 +112,10 @@ final class PublicClasses {
     return all;
   }
 
-  /** Leaves out all other classes except messages, and the members that mention them. */
+  /**
+   * Leaves out all other classes except messages, and the members that mention them. A record keeps
+   * those members, too: otherwise a new component would remove its constructor unnoticed.
+   */
   List<String> factsAbout(Set<String> offered) {
     Predicate<String> isInternal =
         name ->
@@ -125,12 +128,18 @@ final class PublicClasses {
         .filter(
             fact ->
                 fact.contains(" abstract ")
+                    || isMemberOfARecord(fact)
                     || MENTION
                         .matcher(fact)
                         .results()
                         .map(used -> used.group(1))
                         .noneMatch(isInternal))
         .toList();
+  }
+
+  private boolean isMemberOfARecord(String fact) {
+    return fact.contains(" public ")
+        && classes.get(ROOT + classOf(fact)).superName.equals("java/lang/Record");
   }
 
   private boolean isVisible(ClassNode type) {

@@ -44,7 +44,7 @@ class ReleasedClassesTest {
 
   @Test
   void releasedClassesAndMembersStay() {
-    assertThat(LISTINGS).containsKeys("0864a65", "2944d894", "e24f1d5c", "df83ed11");
+    assertThat(LISTINGS).containsKeys("0864a65", "2944d894", "e24f1d5c", "df83ed11", "edd789db");
     Set<String> now = today.facts();
     Map<String, Set<String>> broken = new TreeMap<>();
     LISTINGS.forEach((release, facts) -> broken.put(release, PublicClasses.broken(facts, now)));
@@ -134,6 +134,12 @@ class ReleasedClassesTest {
         .noneMatch(fact -> fact.contains("core/ErrorCode"));
     assertThat(today.factsAbout(Set.of("core/Outcome", "core/ErrorCode")))
         .contains("core/Outcome public code()Lcore/ErrorCode;");
+  }
+
+  @Test
+  void recordOffersItsConstructorEvenWithAnInternalComponent() {
+    assertThat(today.factsAbout(Set.of("tools/cli/CsiCommand$Settings")))
+        .anyMatch(fact -> fact.contains("<init>(Ltools/cli/options/ClusterOptions;"));
   }
 
   private static Set<String> facts(String nested) throws IOException {
