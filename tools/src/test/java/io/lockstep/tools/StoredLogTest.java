@@ -40,7 +40,7 @@ class StoredLogTest {
   @TempDir Path top;
 
   @ParameterizedTest
-  @ValueSource(strings = {"2944d894", "e24f1d5c", "df83ed11"})
+  @ValueSource(strings = {"2944d894", "e24f1d5c", "df83ed11", "edd789db"})
   void replayGivesTheStoredCheckpoint(String release) throws Exception {
     String file = "src/test/releases/" + release + ".tar.xz";
     assertThat(new ProcessBuilder("tar", "-xf", file, "-C", top.toString()).start().waitFor())

@@ -27,10 +27,18 @@ class ReleasedCommandsTest {
       names=behind names=sync lease-idle=5 metrics=9400 noexec exec nosuid suid nodev dev noatime
       atime sync dirsync defaults auto noauto nouser nofail _netdev async relatime nostrictatime
       nolazytime silent loud user users owner group strictatime sloppy symfollow
-      diratime nodiratime iversion noiversion x-systemd.automount comment=any exclusive""";
+      diratime nodiratime iversion noiversion x-systemd.automount comment=any exclusive
+      bg fg hard soft timeout=30s intr nointr""";
   private static final String SIMULATE_OPTIONS =
       "--seeds 1 --seed 1 --operations 1 --minutes 1 --faults CUT --all --snapshots --trees"
           + " --scans --images --moves --sets --keep-going --trace --bursts --hunt 1min --replay 1 --help";
+
+  private static final Map<String, String> EXPLORERS =
+      Map.of(
+          "explore eager-lock", "Explore",
+          "explore outage", "ExploreOutage",
+          "explore repair", "ExploreRepair",
+          "explore sizes", "ExploreSizes");
 
   static List<String> commands() throws IOException {
     return Files.readAllLines(Path.of("src/test/releases/commands.txt"));
@@ -46,11 +54,9 @@ class ReleasedCommandsTest {
   }
 
   private static CommandLine command(List<String> words) throws ClassNotFoundException {
-    if (words.equals(List.of("explore", "sizes"))) {
-      return new CommandLine(Class.forName("io.lockstep.simulation.explore.ExploreSizes"));
-    }
-    if (words.equals(List.of("explore", "eager-lock"))) {
-      return new CommandLine(Explore.class);
+    String explorer = EXPLORERS.get(String.join(" ", words));
+    if (explorer != null) {
+      return new CommandLine(Class.forName(Explore.class.getPackageName() + "." + explorer));
     }
     CommandLine command = Main.commandLine(words.toArray(String[]::new));
     for (String word : words) {

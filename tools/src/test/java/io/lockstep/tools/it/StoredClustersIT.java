@@ -104,7 +104,23 @@ class StoredClustersIT extends ClusterCase {
   @Test
   void clusterWithSegmentsZonesAndAHistory() throws Exception {
     unpack("df83ed11");
+    hasAllOfTheThirdLevel(opensWhole());
+  }
+
+  @Test
+  void clusterWithInlineObjectsFlagsClassesAndHugeFiles() throws Exception {
+    unpack("edd789db");
     Path demo = opensWhole();
+    Path fast = cluster.mount("mount-3", "fast");
+    shows(fast, "fast");
+    script(fast, "lsattr * | diff - ../expected/flags");
+    cluster.stop("mount-3");
+    assertThat(cluster.ask("volume", "info", "fast", "--output=json").out()).contains("\"ssd\"");
+    assertThat(cluster.ask("storage", "list", "--output=json").out()).contains("\"ssd\"");
+    hasAllOfTheThirdLevel(demo);
+  }
+
+  private void hasAllOfTheThirdLevel(Path demo) throws Exception {
     script(demo, "stat -c '%n %b %.9W' reserved pieces/* | diff - ../expected/blocks-and-births");
     assertThat(cluster.ask("volume", "info", "claim", "--output=json").out())
         .contains("kubernetes");
@@ -134,7 +150,7 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"e24f1d5c", "df83ed11"})
+  @ValueSource(strings = {"e24f1d5c", "df83ed11", "edd789db"})
   @Tag("soak")
   void backupsOfMastersAndOfAVolume(String release) throws Exception {
     restoresTheMasters(release);
