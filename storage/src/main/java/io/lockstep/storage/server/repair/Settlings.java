@@ -4,6 +4,7 @@ import io.lockstep.core.Agent;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.RequestOperation;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Responder;
@@ -20,6 +21,11 @@ import org.jspecify.annotations.Nullable;
  * it: the master hears how much is left, and asks again. Confined to the control agent.
  */
 public final class Settlings {
+  /** Longer than the master waits for the reports of the other members. */
+  private static final long KEEP_NS = TimeUnit.SECONDS.toNanos(10);
+
+  /** The end of work for which no request was waiting. */
+  private record Untold(SettleObject request, Reply reply) {}
 
   /** Gets the answer of one runner, and passes it to the request that waits, if any. */
   private final class Running implements Responder {
@@ -75,6 +81,9 @@ public final class Settlings {
       context.toControl(
           () -> {
             running.remove(request);
+            if (waiting == null) {
+              keep(new Untold(request, reply));
+            }
             answer(reply, 0);
           });
     }
@@ -87,6 +96,7 @@ public final class Settlings {
 
   private final DaemonContext context;
   private final Map<SettleObject, Running> running = new HashMap<>();
+  private final Map<ObjectKey, Untold> untold = new HashMap<>();
 
   private final ComparisonTurns turns = new ComparisonTurns();
   private long lastTask;
@@ -96,11 +106,17 @@ public final class Settlings {
   }
 
   public void onRequest(RequestOperation.Call call, SettleObject request, long fromSet) {
+    // Any other request for this object outdates the result.
+    Untold ended = untold.remove(object(request));
     if (request.getReportAfterMs() <= 0 || request.getFromInode() != 0) {
       runner(call, request, fromSet).start();
       return;
     }
     call.payload().release();
+    if (ended != null && ended.request.equals(request)) {
+      call.responder().reply(ended.reply);
+      return;
+    }
     Running work = running.get(request);
     if (work == null) {
       work = new Running(call, request);
@@ -108,6 +124,17 @@ public final class Settlings {
       work.runner.start();
     }
     work.await(call.responder());
+  }
+
+  /** Otherwise the master's next request would begin the work anew, perhaps again and again. */
+  private void keep(Untold ended) {
+    ObjectKey object = object(ended.request);
+    untold.put(object, ended);
+    context.control().schedule(KEEP_NS, () -> untold.remove(object, ended));
+  }
+
+  private static ObjectKey object(SettleObject request) {
+    return new ObjectKey(request.getSet(), request.getInode());
   }
 
   private SettleRunner runner(RequestOperation.Call call, SettleObject request, long fromSet) {
