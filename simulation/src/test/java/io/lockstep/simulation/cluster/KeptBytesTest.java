@@ -1,19 +1,21 @@
 package io.lockstep.simulation.cluster;
 
-import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.KeptBytesScenes.Outage;
 import io.lockstep.simulation.cluster.KeptBytesScenes.Work;
+import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
+import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.FieldSource;
 
 /** Unsent bytes and calls outlast an outage, unless another mount has changed their file (P33). */
 class KeptBytesTest {
   private static final String SUSPENSION = "replication.leases.Suspension";
 
   @SuppressWarnings("ImmutableEnumChecker") // Its lambdas have no state.
-  enum Scene {
+  enum Scene implements ScriptedScene {
     PAUSE(KeptBytesScenes::waiterStaysBehindAPausedLease),
     SILENT_MEMBERS(KeptBytesScenes::waiterStaysBehindWhileMembersAreAway),
     LOST_ANSWER(KeptBytesScenes::appendHasArrivedWithoutAnAnswer),
@@ -46,110 +48,122 @@ class KeptBytesTest {
       this.steps = steps;
     }
 
-    void play() {
+    @Override
+    public void run() {
       try (KeptBytesScenes scenes = new KeptBytesScenes(1)) {
         steps.accept(scenes);
       }
     }
   }
 
-  enum Mutant {
-    NEVER_PAUSES(Scene.PAUSE, SUSPENSION, "suspend(State.PAUSED);", "end();"),
-    GIVES_WAY_IN_VAIN(
-        Scene.SILENT_MEMBERS,
-        "replication.members.TransactionRunner",
-        "sets.contains(set)",
-        "false"),
-    KEEPS_THE_OLD_LENGTH(
-        Scene.LOST_ANSWER,
-        "replication.buffer.WriteBuffer",
-        "receivedSize = settled.getSize();",
-        ""),
-    SETTLING_IS_A_CHANGE(
-        Scene.READERS, "metadata.namespace.Refresh", "update.hasWriter()", "false"),
-    RETURNS_TOO_EARLY(Scene.READERS, SUSPENSION, "probe(this::advanceFile);", ""),
-    SHOWS_THE_SETTLED_SIZE(
-        Scene.READERS, "replication.writes.SizeOwner", "lease.isSuspended()", "false"),
-    TRUSTS_A_SKIPPED_REPORT(
-        Scene.UNSYNCED_TIME, "replication.writes.Refresher", "&& !sent.paused.getAsBoolean()", ""),
-    FAILS_A_FENCED_CHANGE(
-        Scene.TRUNCATION, "replication.writes.Refresher", "&& paused.getAsBoolean()", "&& false"),
-    OWN_SEGMENT_IS_FOREIGN(
-        Scene.PIECES, SUSPENSION, "head.seen = WriterTokens.newer(head.seen, seen);", ""),
-    HEIR_USES_OLD_LEASES(
-        Scene.OLD_REQUEST, "wire.master.MasterCall", "Succession.withoutLeases(sent);", ""),
-    OVERWRITES(Scene.FOREIGN_WRITE, SUSPENSION, "isChanged(offered.getAttributes())", "false"),
-    KEEPS_ITS_LOCKS(Scene.FOREIGN_WRITE, SUSPENSION, "isPaused() && hasWork()", "false"),
-    BEGINS_IN_THE_PAUSE(
-        Scene.LATER_CALL,
-        "replication.leases.FileLease",
-        "!op.part && suspension.isPaused()",
-        "false"),
-    IGNORES_OTHER_PIECES(
-        Scene.FOREIGN_PIECE,
-        "metadata.namespace.Segments",
-        "change.level() >= FeatureLevel.FOURTH",
-        "false"),
-    COUNTS_AN_EARLIER_USE(
-        Scene.EARLIER_USE, "fs.locks.LockSession", "|| allRefused", "|| !refused.isEmpty()"),
-    IGNORES_RELEASED_LOCKS(Scene.FOREIGN_LOCK, SUSPENSION, "may ? goOn", "true ? goOn"),
-    TRUSTS_A_LATER_LEADER(
-        Scene.FORGOTTEN_LOCK, "fs.locks.ReleasedLocks", "endedInTerm == 0", "endedInTerm >= 0"),
-    WRITES_WITHOUT_ITS_GUARD(
-        Scene.LOST_GUARD,
-        "replication.client.SessionChanges",
-        "leases().forEach(FileLease::failWaitingChanges);",
-        ""),
-    APPENDS_BEHIND_A_LOSS(
-        Scene.FOREIGN_WRITE, "replication.segments.HeldFlags", "!followsLoss &&", ""),
-    OUTLASTS_A_CLEAR(
-        Scene.CLEARED,
-        "replication.client.SessionChanges",
-        "file.lease().suspension().isSuspended()",
-        "false"),
-    FOLLOWS_A_GAP(Scene.POWER_CUT, SUSPENSION, "|| !carries(localId)", ""),
-    WAITS_A_WEEK(
-        Scene.LOST_REQUEST,
-        "replication.members.TransactionRunner",
-        "lease.onUnanswered(this::isHung);",
-        ""),
-    TRUSTS_A_NEW_FILE(Scene.NEW_FILE_OVERWRITTEN, SUSPENSION, "|| work.isLate()", ""),
-    STALLS_THE_DROP(
-        Scene.MAPPING,
-        "replication.writes.WriteBack",
-        "write.writtenAt().complete(write.offset());",
-        ""),
-    WRITES_OLD_PAGES(
-        Scene.LARGE_MAPPING_OVERWRITTEN,
-        "replication.segments.HeldFlags",
-        "!file.pages().lateStores().areRefused()",
-        "true");
-
-    final Scene scene;
-    final String type;
-    final String piece;
-    final String replacement;
-
-    Mutant(Scene scene, String type, String piece, String replacement) {
-      this.scene = scene;
-      this.type = type;
-      this.piece = piece;
-      this.replacement = replacement;
-    }
-  }
+  static final List<Mutant> MUTANTS =
+      List.of(
+          Scene.PAUSE.catches("never pauses", SUSPENSION, "suspend(State.PAUSED);", "end();"),
+          Scene.SILENT_MEMBERS.catches(
+              "gives way in vain",
+              "replication.members.TransactionRunner",
+              "sets.contains(set)",
+              "false"),
+          Scene.LOST_ANSWER.catches(
+              "keeps the old length",
+              "replication.buffer.WriteBuffer",
+              "receivedSize = settled.getSize();",
+              ""),
+          Scene.READERS.catches(
+              "settling is a change", "metadata.namespace.Refresh", "update.hasWriter()", "false"),
+          Scene.READERS.catches("returns too early", SUSPENSION, "probe(this::advanceFile);", ""),
+          Scene.READERS.catches(
+              "shows the settled size",
+              "replication.writes.SizeOwner",
+              "lease.isSuspended()",
+              "false"),
+          Scene.UNSYNCED_TIME.catches(
+              "trusts a skipped report",
+              "replication.writes.Refresher",
+              "&& !sent.paused.getAsBoolean()",
+              ""),
+          Scene.TRUNCATION.catches(
+              "fails a fenced change",
+              "replication.writes.Refresher",
+              "&& paused.getAsBoolean()",
+              "&& false"),
+          Scene.PIECES.catches(
+              "own segment is foreign",
+              SUSPENSION,
+              "head.seen = WriterTokens.newer(head.seen, seen);",
+              ""),
+          Scene.OLD_REQUEST.catches(
+              "heir uses old leases",
+              "wire.master.MasterCall",
+              "Succession.withoutLeases(sent);",
+              ""),
+          Scene.FOREIGN_WRITE.catches(
+              "overwrites", SUSPENSION, "isChanged(offered.getAttributes())", "false"),
+          Scene.FOREIGN_WRITE.catches(
+              "keeps its locks", SUSPENSION, "isPaused() && hasWork()", "false"),
+          Scene.LATER_CALL.catches(
+              "begins in the pause",
+              "replication.leases.FileLease",
+              "!op.part && suspension.isPaused()",
+              "false"),
+          Scene.FOREIGN_PIECE.catches(
+              "ignores other pieces",
+              "metadata.namespace.Segments",
+              "change.level() >= FeatureLevel.FOURTH",
+              "false"),
+          Scene.EARLIER_USE.catches(
+              "counts an earlier use",
+              "fs.locks.LockSession",
+              "|| allRefused",
+              "|| !refused.isEmpty()"),
+          Scene.FOREIGN_LOCK.catches(
+              "ignores released locks", SUSPENSION, "may ? goOn", "true ? goOn"),
+          Scene.FORGOTTEN_LOCK.catches(
+              "trusts a later leader",
+              "fs.locks.ReleasedLocks",
+              "endedInTerm == 0",
+              "endedInTerm >= 0"),
+          Scene.LOST_GUARD.catches(
+              "writes without its guard",
+              "replication.client.SessionChanges",
+              "leases().forEach(FileLease::failWaitingChanges);",
+              ""),
+          Scene.FOREIGN_WRITE.catches(
+              "appends behind a loss", "replication.segments.HeldFlags", "!followsLoss &&", ""),
+          Scene.CLEARED.catches(
+              "outlasts a clear",
+              "replication.client.SessionChanges",
+              "file.lease().suspension().isSuspended()",
+              "false"),
+          Scene.POWER_CUT.catches("follows a gap", SUSPENSION, "|| !carries(localId)", ""),
+          Scene.LOST_REQUEST.catches(
+              "waits a week",
+              "replication.members.TransactionRunner",
+              "lease.onUnanswered(this::isHung);",
+              ""),
+          Scene.NEW_FILE_OVERWRITTEN.catches(
+              "trusts a new file", SUSPENSION, "|| work.isLate()", ""),
+          Scene.MAPPING.catches(
+              "stalls the drop",
+              "replication.writes.WriteBack",
+              "write.writtenAt().complete(write.offset());",
+              ""),
+          Scene.LARGE_MAPPING_OVERWRITTEN.catches(
+              "writes old pages",
+              "replication.segments.HeldFlags",
+              "!file.pages().lateStores().areRefused()",
+              "true"));
 
   @ParameterizedTest
   @EnumSource
   void workIsLostOnlyForACause(Scene scene) {
-    scene.play();
+    scene.run();
   }
 
   @ParameterizedTest
-  @EnumSource
+  @FieldSource("MUTANTS")
   void mutantIsCaught(Mutant mutant) {
-    Scene scene = mutant.scene;
-    Patch.of("io.lockstep." + mutant.type, mutant.piece, mutant.replacement)
-        .assertCaughtBy(() -> scene.play());
+    mutant.assertCaught();
   }
 
   @ParameterizedTest

@@ -1,14 +1,16 @@
 package io.lockstep.simulation.cluster;
 
-import io.lockstep.core.patch.Patch;
+import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
+import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.FieldSource;
 
 /** Calls wait for the cluster, and end when their programs are killed (I10). */
 class OutagesTest {
   @SuppressWarnings("ImmutableEnumChecker") // Its method references have no state.
-  enum Scene {
+  enum Scene implements ScriptedScene {
     NO_MASTER(1, OutageScenes::masterIsAway),
     KILLS(1, OutageScenes::callsAreKilled),
     KILLED_SYNCS(1, OutageScenes::syncsAreKilled),
@@ -27,71 +29,76 @@ class OutagesTest {
       this.steps = steps;
     }
 
-    void play() {
+    @Override
+    public void run() {
       try (OutageScenes scenes = new OutageScenes(replicas)) {
         steps.accept(scenes);
       }
     }
   }
 
-  enum Mutant {
-    KEEPS_THE_DEADLINE(Scene.NO_MASTER, "fs.calls.OperationWaits", "return ENDLESS_NS;", ""),
-
-    DF_WAITS(Scene.NO_MASTER, "fs.calls.LastKnown", "call.giveUpIf(master::isSilent);", ""),
-    LOCK_TIMES_OUT(
-        Scene.NO_MASTER, "fs.locks.FileLocks", "blocking || patient.getAsBoolean()", "blocking"),
-    IGNORES_A_KILL(Scene.KILLS, "fs.calls.CallWait", "left = program.hasLeft();", ""),
-    REPEATS_A_KILLED_CHANGE(Scene.KILLS, "wire.master.MasterClient", "call.giveUp();", ""),
-    KEEPS_A_KILLED_WRITE(
-        Scene.KILLS, "replication.leases.FileLease", "op.result.isCancelled()", "false"),
-    PILES_UP_SYNCS(Scene.KILLED_SYNCS, "replication.session.UncancelledWork", "left = done;", ""),
-    FAILS_WITH_TOO_FEW(
-        Scene.TOO_FEW,
-        "replication.transaction.Transaction",
-        "(patient && !config.isWritable())",
-        "false"),
-    FAILS_AT_A_REFUSED_REPORT(
-        Scene.TOO_FEW, "replication.transaction.Transaction", "stays && patient", "false"),
-    BUFFERS_WITH_TOO_FEW(
-        Scene.TOO_FEW,
-        "replication.client.ObjectContent",
-        "awaitMembers(offset, bytes.remaining(), begun);",
-        ""),
-    REQUEST_TIMES_OUT(
-        Scene.HUNG_REPLICA, "replication.members.Members", "configs.isPatient()", "false"),
-    READ_GIVES_UP(
-        Scene.NO_REPLICA, "replication.members.ReadRunner", "session.isPatient()", "false"),
-    NEVER_MAKES_WAY(Scene.BAD_PATH, "replication.leases.LeaseOutages", "suspension.giveWay();", ""),
-    TELLS_A_LOSS_TO_THE_DEAD(Scene.BAD_PATH, "replication.client.InodeContent", "throw late;", ""),
-    KEEPS_ITS_HOLD(
-        Scene.BAD_PATH_TO_SEGMENT, "replication.leases.Demand", "overdueLease = held;", ""),
-    KEEPS_PAGES_OF_A_LATE_WRITE(
-        Scene.LATE_WRITE, "replication.client.ObjectContent", "op.result.isCancelled()", "false");
-
-    final Scene scene;
-    final String type;
-    final String piece;
-    final String replacement;
-
-    Mutant(Scene scene, String type, String piece, String replacement) {
-      this.scene = scene;
-      this.type = type;
-      this.piece = piece;
-      this.replacement = replacement;
-    }
-  }
+  static final List<Mutant> MUTANTS =
+      List.of(
+          Scene.NO_MASTER.catches(
+              "keeps the deadline", "fs.calls.OperationWaits", "return ENDLESS_NS;", ""),
+          Scene.NO_MASTER.catches(
+              "df waits", "fs.calls.LastKnown", "call.giveUpIf(master::isSilent);", ""),
+          Scene.NO_MASTER.catches(
+              "lock times out",
+              "fs.locks.FileLocks",
+              "blocking || patient.getAsBoolean()",
+              "blocking"),
+          Scene.KILLS.catches(
+              "ignores a kill", "fs.calls.CallWait", "left = program.hasLeft();", ""),
+          Scene.KILLS.catches(
+              "repeats a killed change", "wire.master.MasterClient", "call.giveUp();", ""),
+          Scene.KILLS.catches(
+              "keeps a killed write",
+              "replication.leases.FileLease",
+              "op.result.isCancelled()",
+              "false"),
+          Scene.KILLED_SYNCS.catches(
+              "piles up syncs", "replication.session.UncancelledWork", "left = done;", ""),
+          Scene.TOO_FEW.catches(
+              "fails with too few",
+              "replication.transaction.Transaction",
+              "(patient && !config.isWritable())",
+              "false"),
+          Scene.TOO_FEW.catches(
+              "fails at a refused report",
+              "replication.transaction.Transaction",
+              "stays && patient",
+              "false"),
+          Scene.TOO_FEW.catches(
+              "buffers with too few",
+              "replication.client.ObjectContent",
+              "awaitMembers(offset, bytes.remaining(), begun);",
+              ""),
+          Scene.HUNG_REPLICA.catches(
+              "request times out", "replication.members.Members", "configs.isPatient()", "false"),
+          Scene.NO_REPLICA.catches(
+              "read gives up", "replication.members.ReadRunner", "session.isPatient()", "false"),
+          Scene.BAD_PATH.catches(
+              "never makes way", "replication.leases.LeaseOutages", "suspension.giveWay();", ""),
+          Scene.BAD_PATH.catches(
+              "tells a loss to the dead", "replication.client.InodeContent", "throw late;", ""),
+          Scene.BAD_PATH_TO_SEGMENT.catches(
+              "keeps its hold", "replication.leases.Demand", "overdueLease = held;", ""),
+          Scene.LATE_WRITE.catches(
+              "keeps pages of a late write",
+              "replication.client.ObjectContent",
+              "op.result.isCancelled()",
+              "false"));
 
   @ParameterizedTest
   @EnumSource
   void outageIsAPause(Scene scene) {
-    scene.play();
+    scene.run();
   }
 
   @ParameterizedTest
-  @EnumSource
+  @FieldSource("MUTANTS")
   void mutantIsCaught(Mutant mutant) {
-    Scene scene = mutant.scene;
-    Patch.of("io.lockstep." + mutant.type, mutant.piece, mutant.replacement)
-        .assertCaughtBy(() -> scene.play());
+    mutant.assertCaught();
   }
 }

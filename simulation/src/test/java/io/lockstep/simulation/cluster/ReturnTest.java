@@ -1,14 +1,16 @@
 package io.lockstep.simulation.cluster;
 
-import io.lockstep.core.patch.Patch;
+import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
+import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.FieldSource;
 
 /** A patient mount keeps the locks, names and open files that no other one has taken (P32). */
 class ReturnTest {
   @SuppressWarnings("ImmutableEnumChecker") // Its method references have no state.
-  enum Scene {
+  enum Scene implements ScriptedScene {
     NETWORK(ReturnScenes::networkIsAway),
     LATE_REPORT(ReturnScenes::returnsAfterTheTimeOfGrace),
     FIRST_REPORT(ReturnScenes::firstReportMeetsAnUpgrade),
@@ -44,108 +46,136 @@ class ReturnTest {
       this.steps = steps;
     }
 
-    void play() {
+    @Override
+    public void run() {
       try (ReturnScenes scenes = new ReturnScenes()) {
         steps.accept(scenes);
       }
     }
   }
 
-  enum Mutant {
-    AGES_IN_AN_OUTAGE(
-        Scene.NETWORK,
-        "metadata.server.sessions.Sessions",
-        "alone && session.tenure != 0",
-        "false"),
-    DISMISSES_THE_SILENT(
-        Scene.LATE_REPORT, "metadata.server.sessions.Sessions", "|| isExcused(session)", ""),
-    GRACE_ENDS_BY_TIME(
-        Scene.LATE_REPORT, "lockd.server.LeaseEffects", "return insists;", "return false;"),
-    GRACE_NEVER_ENDS(Scene.NO_REPORT, "lockd.server.LeaseEffects", "if (insists)", "if (false)"),
-    WANTS_THE_SAME_MODE(
-        Scene.FIRST_REPORT,
-        "lockd.posix.FileLockTable",
-        "there.covers(item.holder(), item)",
-        "there.has(item)"),
-    TAKES_ANY_TENURE(Scene.MISSED_CLEAR, "fs.client.MasterSession", "user.onTenureEnded();", ""),
-    RECALLS_NO_NAMES(
-        Scene.READERS, "metadata.catalogue.Delegations", "&& heir.getLate()", "&& false"),
-    FORGETS_A_GRANT(
-        Scene.TAKEN,
-        "lockd.posix.LockUses",
-        "use.conflictsWith(lock)",
-        "use.conflictsWith(lock) && false"),
-    SENDS_GUARDED_WORK(Scene.TAKEN, "fs.client.MasterSession", "succession.restart(0);", ""),
-    FORGETS_A_TEST(
-        Scene.TESTED,
-        "lockd.posix.FileLockTable",
-        "uses.onUsed(request, operations.newestPosition()); return null;",
-        "return null;"),
-    FORGETS_A_DELEGATION(
-        Scene.DELEGATED, "lockd.posix.LockUses", "Long.MAX_VALUE, true", "Long.MAX_VALUE, false"),
-    FORGETS_A_RELEASE(
-        Scene.RELEASED,
-        "fs.locks.ReleasedLocks",
-        "piece.overlaps(range.start(), range.end())",
-        "false"),
-    REAPS_UNKNOWN_FILES(
-        Scene.EARLY_LEADER, "metadata.server.names.Reaper", "volumes.isEmpty() ?", "true ?"),
-    GRANTS_AN_UNSEEN_END(
-        Scene.LATE_LEADER,
-        "lockd.posix.LockUses",
-        ": OptionalLong.empty()",
-        ": OptionalLong.of(0)"),
-    CLAIMS_FROM_AN_HEIR(
-        Scene.TWO_HEIRS, "fs.locks.LockSession", "claim == 0 ? session : claim", "session"),
-    CLEAR_LEAVES_AN_ESTATE(
-        Scene.CLEARED, "metadata.catalogue.Estates", "if (!order.getEnds())", "if (true)"),
-    RESTORE_KEEPS_ESTATES(
-        Scene.RESTORED, "metadata.catalogue.Restoring", "estate -> true", "estate -> false"),
-    INHERITS_NO_ANSWERS(
-        Scene.LOST_ANSWERS,
-        "metadata.catalogue.Estates",
-        "Answers.copy(state, estate.getSession(), heir.getSession());",
-        ""),
-    CHANGE_ENDS_NO_DELEGATION(
-        Scene.REPLACED, "metadata.catalogue.DelegationOperations", "&& !found", "&& false"),
-    DELEGATES_TO_THE_LATE(
-        Scene.REPLACED, "metadata.catalogue.DelegationOperations", "if (late ||", "if ("),
-    HIDES_A_LATE_CHMOD(Scene.CHMOD, "metadata.catalogue.DelegationOperations", "ofHeir ||", ""),
-    OVERLOOKS_AN_OPEN(
-        Scene.OPENED, "metadata.server.names.Queries", "-> noteAndOpen(work)", "-> open(work)"),
-    OPENS_A_REMOVED_FILE(
-        Scene.OPENING, "metadata.namespace.Orphans", "row.length > LATE_REMOVER", "false"),
-    HIDES_AN_OPEN(Scene.OPENED, "fs.vfs.Opener", "contents.isWriter(inode)", "true"),
-    REMOVES_NEWER_BYTES(
-        Scene.WRITTEN,
-        "metadata.catalogue.ForeignWriters",
-        "holder == null ||",
-        "holder != null &&");
-
-    final Scene scene;
-    final String type;
-    final String piece;
-    final String replacement;
-
-    Mutant(Scene scene, String type, String piece, String replacement) {
-      this.scene = scene;
-      this.type = type;
-      this.piece = piece;
-      this.replacement = replacement;
-    }
-  }
+  static final List<Mutant> MUTANTS =
+      List.of(
+          Scene.NETWORK.catches(
+              "ages in an outage",
+              "metadata.server.sessions.Sessions",
+              "alone && session.tenure != 0",
+              "false"),
+          Scene.LATE_REPORT.catches(
+              "dismisses the silent",
+              "metadata.server.sessions.Sessions",
+              "|| isExcused(session)",
+              ""),
+          Scene.LATE_REPORT.catches(
+              "grace ends by time",
+              "lockd.server.LeaseEffects",
+              "return insists;",
+              "return false;"),
+          Scene.NO_REPORT.catches(
+              "grace never ends", "lockd.server.LeaseEffects", "if (insists)", "if (false)"),
+          Scene.FIRST_REPORT.catches(
+              "wants the same mode",
+              "lockd.posix.FileLockTable",
+              "there.covers(item.holder(), item)",
+              "there.has(item)"),
+          Scene.MISSED_CLEAR.catches(
+              "takes any tenure", "fs.client.MasterSession", "user.onTenureEnded();", ""),
+          Scene.READERS.catches(
+              "recalls no names",
+              "metadata.catalogue.Delegations",
+              "&& heir.getLate()",
+              "&& false"),
+          Scene.TAKEN.catches(
+              "forgets a grant",
+              "lockd.posix.LockUses",
+              "use.conflictsWith(lock)",
+              "use.conflictsWith(lock) && false"),
+          Scene.TAKEN.catches(
+              "sends guarded work", "fs.client.MasterSession", "succession.restart(0);", ""),
+          Scene.TESTED.catches(
+              "forgets a test",
+              "lockd.posix.FileLockTable",
+              "uses.onUsed(request, operations.newestPosition()); return null;",
+              "return null;"),
+          Scene.DELEGATED.catches(
+              "forgets a delegation",
+              "lockd.posix.LockUses",
+              "Long.MAX_VALUE, true",
+              "Long.MAX_VALUE, false"),
+          Scene.RELEASED.catches(
+              "forgets a release",
+              "fs.locks.ReleasedLocks",
+              "piece.overlaps(range.start(), range.end())",
+              "false"),
+          Scene.EARLY_LEADER.catches(
+              "reaps unknown files",
+              "metadata.server.names.Reaper",
+              "volumes.isEmpty() ?",
+              "true ?"),
+          Scene.LATE_LEADER.catches(
+              "grants an unseen end",
+              "lockd.posix.LockUses",
+              ": OptionalLong.empty()",
+              ": OptionalLong.of(0)"),
+          Scene.TWO_HEIRS.catches(
+              "claims from an heir",
+              "fs.locks.LockSession",
+              "claim == 0 ? session : claim",
+              "session"),
+          Scene.CLEARED.catches(
+              "clear leaves an estate",
+              "metadata.catalogue.Estates",
+              "if (!order.getEnds())",
+              "if (true)"),
+          Scene.RESTORED.catches(
+              "restore keeps estates",
+              "metadata.catalogue.Restoring",
+              "estate -> true",
+              "estate -> false"),
+          Scene.LOST_ANSWERS.catches(
+              "inherits no answers",
+              "metadata.catalogue.Estates",
+              "Answers.copy(state, estate.getSession(), heir.getSession());",
+              ""),
+          Scene.REPLACED.catches(
+              "change ends no delegation",
+              "metadata.catalogue.DelegationOperations",
+              "&& !found",
+              "&& false"),
+          Scene.REPLACED.catches(
+              "delegates to the late",
+              "metadata.catalogue.DelegationOperations",
+              "if (late ||",
+              "if ("),
+          Scene.CHMOD.catches(
+              "hides a late chmod", "metadata.catalogue.DelegationOperations", "ofHeir ||", ""),
+          Scene.OPENED.catches(
+              "overlooks an open",
+              "metadata.server.names.Queries",
+              "-> noteAndOpen(work)",
+              "-> open(work)"),
+          Scene.OPENING.catches(
+              "opens a removed file",
+              "metadata.namespace.Orphans",
+              "row.length > LATE_REMOVER",
+              "false"),
+          Scene.OPENED.catches(
+              "hides an open", "fs.vfs.Opener", "contents.isWriter(inode)", "true"),
+          Scene.WRITTEN.catches(
+              "removes newer bytes",
+              "metadata.catalogue.ForeignWriters",
+              "holder == null ||",
+              "holder != null &&"));
 
   @ParameterizedTest
   @EnumSource
   void onlyWhatOthersTookIsLost(Scene scene) {
-    scene.play();
+    scene.run();
   }
 
   @ParameterizedTest
-  @EnumSource
+  @FieldSource("MUTANTS")
   void mutantIsCaught(Mutant mutant) {
-    Scene scene = mutant.scene;
-    Patch.of("io.lockstep." + mutant.type, mutant.piece, mutant.replacement)
-        .assertCaughtBy(() -> scene.play());
+    mutant.assertCaught();
   }
 }
