@@ -14,6 +14,7 @@ import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.world.Fibers;
+import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
@@ -122,8 +123,11 @@ class UntarTest {
     /** So many names were made before an fsync. */
     private int synced;
 
+    /** So many names were begun when a mount last sent any. */
+    private int sent;
+
     Run(int seed, Blow blow, Variants variants) {
-      this.cluster = new Cluster(seed, 3, 2, variants.withNamesBehind());
+      this.cluster = new Cluster(seed, 3, 2, variants.withPeers((role, peers) -> watching(peers)));
       this.random = new Random(seed * 0x9E3779B97F4A7C15L);
       this.blow = blow;
       cluster.start();
@@ -133,12 +137,25 @@ class UntarTest {
       start(writer, () -> unpack(writer.vfs()));
       long blowNs = cluster.time().nowNs() + random.nextLong(1_500 * MILLISECOND_NS);
       cluster.await("the blow", 10, () -> cluster.time().nowNs() >= blowNs);
+      if (seed % 2 == 1) {
+        cluster.await("names in the queue", 60, () -> made.size() > sent + 2);
+      }
       writer.host().crash();
       if (blow == Blow.POWER) {
         cutPower(reader);
       }
       Fibers.Fiber listing = start(reader, () -> list(reader.vfs(), reader.vfs().options().root()));
       cluster.await("the listing", 120, listing::isEnded);
+    }
+
+    private PeerDirectory watching(PeerDirectory peers) {
+      return address ->
+          (request, payload, timeoutNs, onReply) -> {
+            if (request.hasApplyChanges() || request.hasCreateInode()) {
+              sent = made.size();
+            }
+            peers.peer(address).call(request, payload, timeoutNs, onReply);
+          };
     }
 
     private void cutPower(MountNode reader) {

@@ -198,6 +198,12 @@ public final class StorageNode {
     losesPower = true;
   }
 
+  /** A power cut that leaves nothing to chance: it undoes every change that was not synced. */
+  public void killLosingUnsynced() {
+    kill(false);
+    disk.restore(disk.image(false));
+  }
+
   /** Stops the process in order. With {@code power}, its machine is then switched off at once. */
   public void stop(boolean power) {
     if (daemon() == null) {

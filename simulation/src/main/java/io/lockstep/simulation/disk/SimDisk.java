@@ -64,6 +64,7 @@ public final class SimDisk {
   private long bytesRead;
   private long syncs;
   private int syncFailures;
+  private boolean failsOnlyObjects;
   private int rowFailures;
   private long operationsToCut = -1;
 
@@ -174,6 +175,13 @@ public final class SimDisk {
   /** The next {@code count} syncs of files fail. Their pages are marked clean and lost (ATC'20). */
   public void failSyncs(int count) {
     syncFailures = count;
+    failsOnlyObjects = false;
+  }
+
+  /** The same for the files of objects alone. Otherwise the next stamp (P30) may take the fault. */
+  public void failObjectSyncs(int count) {
+    syncFailures = count;
+    failsOnlyObjects = true;
   }
 
   /** From now on, these files cannot be opened. */
@@ -350,8 +358,8 @@ public final class SimDisk {
   }
 
   /** Whether the sync of a file fails now. */
-  boolean takeSyncFailure() {
-    if (syncFailures > 0) {
+  boolean takeSyncFailure(SimFile file) {
+    if (syncFailures > 0 && (!failsOnlyObjects || files.objects().contains(file))) {
       syncFailures--;
       failedSyncs++;
       return true;

@@ -122,7 +122,7 @@ final class SimFile implements SimFileSystem.Node {
 
   void sync() throws IOException {
     disk.onSync();
-    if (disk.takeSyncFailure()) {
+    if (disk.takeSyncFailure(this)) {
       // The pages are marked clean: later syncs succeed, but the bytes never reach the disk. A
       // truncation does, because it is a record in the journal of the filesystem, not a page.
       unsynced.removeIf(change -> change.bytes != null && !change.onlyExtends);

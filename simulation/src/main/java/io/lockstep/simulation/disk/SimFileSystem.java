@@ -237,7 +237,8 @@ final class SimFileSystem extends FileSystem {
     return files().stream().distinct().mapToLong(SimFile::size).sum();
   }
 
-  boolean damage(Damage kind, Random random) {
+  /** The files that hold the bytes of objects. */
+  List<SimFile> objects() {
     List<SimFile> objects = new ArrayList<>();
     walk(
         "",
@@ -247,6 +248,11 @@ final class SimFileSystem extends FileSystem {
             objects.addAll(files(node));
           }
         });
+    return objects;
+  }
+
+  boolean damage(Damage kind, Random random) {
+    List<SimFile> objects = objects();
     objects.removeIf(file -> file.size() == 0);
     if (objects.isEmpty()) {
       return false;

@@ -7,6 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -30,7 +31,10 @@ final class Applications {
     this.cluster = cluster;
   }
 
-  /** Starts the task as an application of that mount. */
+  /**
+   * Starts the task as an application of that mount. Each of its waits has a deadline, even on a
+   * patient mount.
+   */
   void on(MountNode mount, Task task) {
     mount
         .fibers()
@@ -45,6 +49,22 @@ final class Applications {
                 codes.add(e.code());
               }
             });
+  }
+
+  /** Starts the task as one system call, for which a patient mount waits without a deadline. */
+  void asOneCall(MountNode mount, Task task) {
+    OperationLog operations = mount.vfs().operations();
+    on(
+        mount,
+        () -> {
+          OperationLog.Slot slot = operations.enlist(() -> false);
+          slot.begin(OperationLog.Kind.GETATTR, 0, 1, mount.host().nowNs());
+          try {
+            task.run();
+          } finally {
+            operations.retire(slot);
+          }
+        });
   }
 
   /** Waits until this many applications have ended in all. */

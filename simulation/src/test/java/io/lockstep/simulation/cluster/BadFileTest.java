@@ -11,6 +11,9 @@ import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.message.Request;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests I14: a file without enough good copies stops no other file, and deceives no program. */
 class BadFileTest {
@@ -22,10 +25,10 @@ class BadFileTest {
 
   @Test
   void failedSyncOnTheLastMemberInStepNeedsNoRestart() {
-    try (ImageCase image = new ImageCase(Variants.production(), BLOCK)) {
+    try (ImageCase image = ImageCase.writtenOut(Variants.production())) {
       image.storage(1).kill(false);
       image.write(IMAGE, 0, BLOCK, true);
-      image.storage(3).disk().failSyncs(1);
+      image.storage(3).disk().failObjectSyncs(1);
       assertThat(image.tryWrite(IMAGE, 0, BLOCK, true)).isNotEqualTo(ErrorCode.OK);
       restart(image, 2);
       image.write(SMALL, 0, BLOCK, true);
@@ -49,13 +52,32 @@ class BadFileTest {
   }
 
   private static boolean worksAfterFailedSyncs(HealRules rules, int failing) {
-    try (SizeCase it = new SizeCase(1, 2, Variants.production().with(rules))) {
+    try (SizeCase it = new SizeCase(1, 2, SmallFiles.IN_FILES.variants().with(rules))) {
       it.first.run(file -> file.append("old").fsync());
-      it.cluster.storages().subList(0, failing).forEach(node -> node.disk().failSyncs(1));
+      it.cluster.storages().subList(0, failing).forEach(node -> node.disk().failObjectSyncs(1));
       it.first.start(file -> file.append("new").fsync());
       assertThat(it.first.await()).isNotEqualTo(ErrorCode.OK);
       it.second.start(file -> file.append("!").fsync());
       return it.second.await().isOk() && it.second.content().matches("old(new)?!");
+    }
+  }
+
+  /** The same fault ends a daemon if the file is a row. Its next run has a whole copy. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void failedSyncOfARowCostsARestart(int failing) {
+    try (SizeCase it = new SizeCase(1, 2, SmallFiles.IN_ROWS.variants())) {
+      it.first.run(file -> file.append("old").fsync());
+      List<StorageNode> nodes = it.cluster.storages().subList(0, failing);
+      nodes.forEach(SmallFiles.IN_ROWS::failNextSync);
+      it.first.start(file -> file.append("new").fsync());
+      it.cluster.await(
+          "the daemons to end", 5, () -> nodes.stream().noneMatch(node -> node.host().isUp()));
+      nodes.forEach(StorageNode::killLosingUnsynced);
+      nodes.forEach(StorageNode::start);
+      boolean synced = it.first.await().isOk();
+      it.second.run(file -> file.append("!").fsync());
+      assertThat(it.second.content()).matches(synced ? "oldnew!" : "old(new)?!");
     }
   }
 
@@ -68,10 +90,10 @@ class BadFileTest {
 
   /** Settling has sealed the copy, but not repaired it yet. */
   private static boolean isDirtyAfterLatePostOp(HealRules rules) {
-    try (ImageCase image = new ImageCase(Variants.production().with(rules), BLOCK)) {
+    try (ImageCase image = ImageCase.writtenOut(Variants.production().with(rules))) {
       image.write(IMAGE, 0, BLOCK, false);
       image.refuse((host, request) -> request.hasSettleObject());
-      image.storage(1).disk().failSyncs(1);
+      image.storage(1).disk().failObjectSyncs(1);
       assertThat(image.syncsOn(1)).isFalse();
       image.seal(1, image.state(2).getNewestToken());
       image.hold(Request::hasClearDirty).release().run();
@@ -104,9 +126,10 @@ class BadFileTest {
     return image.read(IMAGE).isOk();
   }
 
-  @Test
-  void badSourceStopsNoOtherFileAndCostsNoGoodCopy() {
-    try (ImageCase image = sourceCannotRead(Variants.production())) {
+  @ParameterizedTest
+  @EnumSource
+  void badSourceStopsNoOtherFileAndCostsNoGoodCopy(SmallFiles small) {
+    try (ImageCase image = sourceCannotRead(small.variants())) {
       image.write(SMALL, 0, BLOCK, true);
       assertThat(readsWithoutTheSource(image)).isTrue();
       assertThat(image.fsync(IMAGE))
@@ -115,16 +138,18 @@ class BadFileTest {
     }
   }
 
-  @Test
-  void givingUpAGoodCopyForABadSourceIsCaught() {
+  @ParameterizedTest
+  @EnumSource
+  void givingUpAGoodCopyForABadSourceIsCaught(SmallFiles small) {
     HealRules mutant = RepairVariant.GIVES_UP_GOOD_COPY.rules();
-    try (ImageCase image = sourceCannotRead(Variants.production().with(mutant))) {
+    try (ImageCase image = sourceCannotRead(small.variants().with(mutant))) {
       assertThat(readsWithoutTheSource(image)).isFalse();
     }
   }
 
-  @Test
-  void keepingACopyThatMissedASyncIsCaught() {
+  @ParameterizedTest
+  @EnumSource
+  void keepingACopyThatMissedASyncIsCaught(SmallFiles small) {
     HealRules mutant =
         new HealRules() {
           @Override
@@ -133,8 +158,8 @@ class BadFileTest {
           }
         };
     for (boolean healing : List.of(false, true)) {
-      assertThat(keepsCopyThatMissedASync(Variants.production(), healing)).isFalse();
-      assertThat(keepsCopyThatMissedASync(Variants.production().with(mutant), healing)).isTrue();
+      assertThat(keepsCopyThatMissedASync(small.variants(), healing)).isFalse();
+      assertThat(keepsCopyThatMissedASync(small.variants().with(mutant), healing)).isTrue();
     }
   }
 
@@ -169,7 +194,7 @@ class BadFileTest {
   }
 
   private static boolean keepsCopyThatLostPower(Variants variants) {
-    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+    try (ImageCase image = ImageCase.writtenOut(variants)) {
       image.write(IMAGE, 0, BLOCK, false);
       image.refuse((host, request) -> request.hasStatObject());
       image.storage(1).kill(true);
@@ -207,7 +232,7 @@ class BadFileTest {
   }
 
   private static boolean syncsOnOneCopy(Variants variants) {
-    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+    try (ImageCase image = ImageCase.writtenOut(variants)) {
       image.storage(1).kill(false);
       image.write(IMAGE, 0, BLOCK, true);
       image.write(IMAGE, 0, BLOCK, false);

@@ -14,7 +14,6 @@ import io.lockstep.fs.vfs.Names;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.metadata.raft.ReplicatedLog;
-import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
@@ -91,8 +90,11 @@ abstract class BehindCase {
 
   /** Afterwards the first mount holds the delegation of {@link #directory}, and has sent all. */
   void start(BehindRules rules) {
-    Variants variants = Variants.production().with(rules).withPeers(this::wrap);
-    variants.withInline(() -> InlineLimits.PRODUCTION);
+    start(Variants.production().with(rules));
+  }
+
+  void start(Variants variants) {
+    variants.withPeers(this::wrap);
     variants.withNames(this::newCache).withPushes(push -> recallsArrive || !push.hasRecallNames());
     cluster = new Cluster(1, 3, 2, variants.withLog(opened -> log.apply(opened)));
     cluster.start();

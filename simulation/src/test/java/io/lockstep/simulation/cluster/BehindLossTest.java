@@ -11,7 +11,8 @@ import org.junit.jupiter.api.Test;
 /** Tests what happens to changes written behind when their session ends (P18). */
 class BehindLossTest extends BehindCase {
   private void loseAFile(BehindRules rules) {
-    start(rules);
+    // A patient mount would send the file late (P32).
+    start(Variants.production().with(rules).withCallTimeouts());
     cluster.network().cut("mount1", "master");
     run(first, () -> write("lost"));
     assertThat(outcome(second, () -> read(second, "lost"))).isEqualTo(ErrorCode.NOT_FOUND);
@@ -45,7 +46,8 @@ class BehindLossTest extends BehindCase {
 
   @Test
   void holderThatIgnoresARecallLosesItsSession() {
-    start(BehindRules.PRODUCTION);
+    // The next session of a patient mount inherits the delegation: see ReturnScenes.holdsUpAReader.
+    start(Variants.production().withCallTimeouts());
     long session = first.session();
     holding.add(BodyCase.APPLY_CHANGES);
     assertThat(outcome(second, () -> second.vfs().attributes(directory)))

@@ -53,7 +53,7 @@ class ClusterTimeTest {
                 ? handler
                 : (request, payload, responder) ->
                     handler.onRequest(request, payload, dating(responder)));
-    it = new SizeCase(seed, 3, variants.withSegments(SEGMENT).withNamesBehind());
+    it = new SizeCase(seed, 3, variants.withSegments(SEGMENT));
     it.first.stat();
     it.second.stat();
   }
@@ -162,7 +162,8 @@ class ClusterTimeTest {
 
   @Test
   void chmodMovesTheCtimeThoughItsMountWasAhead() {
-    it = new SizeCase(1, 3, Variants.production());
+    // The master must date the chmod.
+    it = new SizeCase(1, 3, Variants.production().withNamesSync());
     it.first.run(file -> file.append("a"));
     jumpLeader(-SECOND_NS / 2);
     for (Steps change :

@@ -7,6 +7,7 @@ import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
+import io.lockstep.simulation.disk.InlineRow;
 import io.lockstep.simulation.disk.SimLayerRules;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
@@ -22,10 +23,11 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.message.TruncateObject;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Tests a daemon whose sync failed. The bytes that the kernel still has in memory are equal to
@@ -50,9 +52,10 @@ class FailedSyncTest {
     assertThat(bytesAfterPowerLoss(Variants.production())).isEqualTo(NEW);
   }
 
-  @Test
-  void failedSyncThatWasNeverMarkedIsHealedToo() {
-    assertThat(contentAfterPowerLoss(Variants.production().with(new Forgets())))
+  @ParameterizedTest
+  @EnumSource
+  void failedSyncThatWasNeverMarkedIsHealedToo(SmallFiles small) {
+    assertThat(contentAfterPowerLoss(small, small.variants().with(new Forgets())))
         .isEqualTo("oldnew");
   }
 
@@ -65,25 +68,23 @@ class FailedSyncTest {
               @Override
               protected void dropCleanPages(Path file, Regions regions) {}
             };
-    assertThat(contentAfterPowerLoss(mutant)).isEqualTo("old");
+    assertThat(contentAfterPowerLoss(SmallFiles.IN_FILES, mutant)).isEqualTo("old");
   }
 
-  private static String contentAfterPowerLoss(Variants variants) {
+  private static String contentAfterPowerLoss(SmallFiles small, Variants variants) {
     try (SizeCase it = new SizeCase(1, 3, variants)) {
       StorageNode node = it.cluster.storages().get(2);
       it.first.run(file -> file.append("old").fsync());
-      node.disk().failSyncs(1);
+      small.failNextSync(node);
       it.first.run(file -> file.append("new").fsync());
       node.kill(false);
       node.start();
       it.cluster.await("the new run to be in step", 60, () -> isInStep(it.cluster, node));
-      node.kill(true);
-      ObjectKey key = new ObjectKey(it.cluster.masters().config().set(), it.first.inode());
+      node.killLosingUnsynced();
+      byte[] row = node.disk().row(InlineRow.key(it.object()));
       return new String(
-          node.disk().peek(new ReplicaDirectory(node.disk().root(), node.id()).object(key), OLD),
+          row == null ? node.disk().peek(node.disk().file(it.object()), OLD) : InlineRow.bytes(row),
           UTF_8);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
     }
   }
 
@@ -101,7 +102,7 @@ class FailedSyncTest {
         assertThat(sync(cluster, each, config).getSyncObjects().getFailuresList()).isEmpty();
         truncate(cluster, each, config, NEW);
       }
-      node.disk().failSyncs(1);
+      node.disk().failObjectSyncs(1);
       assertThat(sync(cluster, node, config).getSyncObjects().getFailuresList()).hasSize(1);
       node.kill(false);
       node.start();
@@ -110,7 +111,7 @@ class FailedSyncTest {
           new ReplicaDirectory(node.disk().root(), node.id())
               .object(new ObjectKey(config.set(), INODE));
       assertThat(Files.size(file)).isEqualTo(NEW);
-      node.kill(true);
+      node.killLosingUnsynced();
       return Files.size(file);
     }
   }

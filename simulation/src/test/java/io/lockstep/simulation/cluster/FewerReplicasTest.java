@@ -14,11 +14,13 @@ import io.lockstep.wire.message.ScrubRow;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** A replica goes only when a scrub has found whole those that stay (P23). */
 class FewerReplicasTest {
-  private static SizeCase scene(int mebibytes) {
-    SizeCase scene = new SizeCase(1, 2, Variants.production());
+  private static SizeCase scene(int mebibytes, Variants variants) {
+    SizeCase scene = new SizeCase(1, 2, variants);
     scene.first.run(program -> program.append("x".repeat(mebibytes << 20)).append("end").fsync());
     scene.pass(3);
     return scene;
@@ -83,12 +85,13 @@ class FewerReplicasTest {
         .contains("lost blocks");
   }
 
-  @Test
-  void absentMemberWithTheLastGoodBlockStaysAcrossAChangeOfLeader() {
-    try (SizeCase scene = scene(0)) {
+  @ParameterizedTest
+  @EnumSource
+  void absentMemberWithTheLastGoodBlockStaysAcrossAChangeOfLeader(SmallFiles small) {
+    try (SizeCase scene = scene(0, small.variants())) {
       StorageNode good = members(scene).get(1);
       good.kill(false);
-      assertThat(members(scene).get(0).disk().damage(Damage.ZEROED_PAGE)).isTrue();
+      small.damage(members(scene).get(0), scene.object(), Damage.ZEROED_PAGE);
       scene.pass(10);
       set(scene, 1);
       scene.pass(5);
@@ -114,7 +117,7 @@ class FewerReplicasTest {
   @Test
   @Tag("soak")
   void scrubKeepsItsPositionWhenAllDaemonsRestart() {
-    try (SizeCase scene = scene(24)) {
+    try (SizeCase scene = scene(24, Variants.production())) {
       List<StorageNode> all = members(scene);
       set(scene, 1);
       scene.cluster.await(
@@ -133,13 +136,14 @@ class FewerReplicasTest {
     return nodes.stream().mapToLong(node -> node.disk().bytesRead()).sum();
   }
 
-  @Test
-  void damagedReplicaIsScrubbedAgainWhenAnotherMemberReturns() {
-    try (SizeCase scene = scene(0)) {
+  @ParameterizedTest
+  @EnumSource
+  void damagedReplicaIsScrubbedAgainWhenAnotherMemberReturns(SmallFiles small) {
+    try (SizeCase scene = scene(0, small.variants())) {
       StorageNode bad = members(scene).get(0);
       StorageNode good = members(scene).get(1);
       good.kill(false);
-      bad.disk().damage(Damage.ZEROED_PAGE);
+      small.damage(bad, scene.object(), Damage.ZEROED_PAGE);
       scene.cluster.ask(
           bad.address(),
           Request.newBuilder().setScrubReplicas(ScrubReplicas.newBuilder().setStart(true)).build(),

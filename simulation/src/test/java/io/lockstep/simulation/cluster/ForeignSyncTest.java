@@ -6,13 +6,10 @@ import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.wire.message.Request;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** An fsync covers the writes that had returned on other mounts (I3). */
 class ForeignSyncTest {
-  /** A power cut may spare unsynced bytes by chance. */
-  private static final int SEEDS = 6;
 
   @Test
   void fsyncRecallsTheBufferOfAnotherMount() {
@@ -63,24 +60,18 @@ class ForeignSyncTest {
   }
 
   private static void assertCaught(CoherenceRules mutant, BiConsumer<SizeCase, Delays> scene) {
-    assertThat(LongStream.rangeClosed(1, SEEDS))
-        .map(seed -> survivor(seed, CoherenceRules.PRODUCTION, scene))
-        .containsOnly("new");
-    assertThat(
-            LongStream.rangeClosed(1, SEEDS)
-                .anyMatch(seed -> !survivor(seed, mutant, scene).equals("new")))
-        .as("the mutant")
-        .isTrue();
+    for (SmallFiles small : SmallFiles.values()) {
+      assertThat(survivor(small.variants(), scene)).as("%s", small).isEqualTo("new");
+      assertThat(survivor(small.variants().with(mutant), scene))
+          .as("the mutant, %s", small)
+          .isNotEqualTo("new");
+    }
   }
 
-  private static String survivor(
-      long seed, CoherenceRules rules, BiConsumer<SizeCase, Delays> scene) {
+  private static String survivor(Variants variants, BiConsumer<SizeCase, Delays> scene) {
     Delays delays = new Delays();
     try (SizeCase it =
-        new SizeCase(
-            seed,
-            1,
-            Variants.production().with(rules).withPeers((role, peers) -> delays.delaying(peers)))) {
+        new SizeCase(1, 1, variants.withPeers((role, peers) -> delays.delaying(peers)))) {
       it.first.run(file -> file.append("old").fsync());
       it.pass(3);
       // Post-ops would sync the bytes.
@@ -88,7 +79,7 @@ class ForeignSyncTest {
       scene.accept(it, delays);
       it.first.run(file -> file.fsync());
       it.second.mount.host().crash();
-      it.cutPower();
+      it.cutPowerLosingUnsynced();
       it.restorePower();
       it.pass(15);
       return it.first.content();

@@ -74,7 +74,7 @@ class GrowthTest {
                     .getApplyChanges()
                     .getChangesList()
                     .forEach(change -> named.add(change.getSet())));
-    start(3, tiny().withNamesBehind());
+    start(3, tiny());
     for (int i = 0; i < 40; i++) {
       write(first, "f" + i);
       pass(0.1);

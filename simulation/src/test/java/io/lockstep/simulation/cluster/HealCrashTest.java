@@ -57,9 +57,11 @@ class HealCrashTest {
   void powerCutAtEachStepIsHealed(Victim victim) throws Exception {
     for (long seed = 1; seed <= Math.max(1, SEEDS); seed++) {
       int stride = SEEDS == 0 ? victim.sampleStride : 1;
-      int cuts = cutEverywhere(victim, seed, stride, Variants::production);
-      System.out.println(victim + ", seed " + seed + ": " + cuts + " cuts");
-      assertThat(cuts).isPositive();
+      for (SmallFiles small : SmallFiles.values()) {
+        int cuts = cutEverywhere(victim, seed, stride, small::variants);
+        System.out.println(victim + ", " + small + ", seed " + seed + ": " + cuts + " cuts");
+        assertThat(cuts).isPositive();
+      }
     }
   }
 

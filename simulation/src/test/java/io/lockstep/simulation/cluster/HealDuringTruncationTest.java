@@ -11,10 +11,10 @@ import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.Request;
 import java.util.HashSet;
 import java.util.Set;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** A mount dies with a truncation or a hole that a healing member has not got (P10, I13). */
 class HealDuringTruncationTest {
@@ -128,22 +128,19 @@ class HealDuringTruncationTest {
   }
 
   /** A power cut undoes the truncation, so the members in step refuse the next writer's append. */
-  @Test
-  void refusedAppendDoesNotReturnThroughAHealingMember() {
+  @ParameterizedTest
+  @EnumSource
+  void refusedAppendDoesNotReturnThroughAHealingMember(SmallFiles small) {
 
-    assertThat(LongStream.rangeClosed(1, 6))
-        .map(seed -> afterALostTruncation(seed, PlantedSizeRules.variants(ALL_AT_ONCE)))
-        .contains("a!c");
-    assertThat(LongStream.rangeClosed(1, 6))
-        .map(seed -> afterALostTruncation(seed, Variants.production()))
-        .isSubsetOf("abc", "a", "a!")
-        .contains("abc");
+    assertThat(afterALostTruncation(small.applyTo(PlantedSizeRules.variants(ALL_AT_ONCE))))
+        .isEqualTo("a!c");
+    assertThat(afterALostTruncation(small.variants())).isEqualTo("abc");
   }
 
-  private static String afterALostTruncation(long seed, Variants variants) {
+  private static String afterALostTruncation(Variants variants) {
     Delays delays = new Delays();
     try (SizeCase it =
-        new SizeCase(seed, 3, variants.withPeers((role, peers) -> delays.delaying(peers)))) {
+        new SizeCase(1, 3, variants.withPeers((role, peers) -> delays.delaying(peers)))) {
       StorageNode healing = it.cluster.storages().get(2);
       healing.kill(false);
       it.first.run(file -> file.append("abc").fsync());
@@ -152,7 +149,7 @@ class HealDuringTruncationTest {
       it.first.run(file -> file.truncate(1));
       it.second.start(file -> file.append("!").fsync());
       it.pass(0.3);
-      it.cluster.storages().subList(0, 2).forEach(node -> node.kill(true));
+      it.cluster.storages().subList(0, 2).forEach(StorageNode::killLosingUnsynced);
       delays.drop(syncs);
       delays.delayAnswers((to, request) -> request.hasWriteObject());
       Delays.Delay heal = delays.delay((to, request) -> request.hasStatObject());

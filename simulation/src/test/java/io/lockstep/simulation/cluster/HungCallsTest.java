@@ -30,8 +30,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Leaves all requests of one kind unanswered for ever, for each kind that a mount may send. Every
- * system call must return within 35 s, and the mount must end in time. Time is virtual.
+ * Leaves all requests of one kind unanswered for ever, for each kind that a mount may send. With
+ * the option {@code timeout}, every system call must return within 35 s, and the mount must end in
+ * time. Time is virtual.
  *
  * <p>The kinds come from {@link Permissions}. A new kind fails here until a stage makes the mount
  * send it.
@@ -50,7 +51,7 @@ class HungCallsTest {
           3,
           2,
           Variants.production()
-              .withNamesBehind()
+              .withCallTimeouts()
               .withSegments(SystemCallPrograms.SEGMENT_BYTES)
               .withPeers(this::wrap));
   private final MountNode mount = cluster.mounts().get(0);

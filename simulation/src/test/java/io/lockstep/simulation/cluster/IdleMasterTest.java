@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.management.ThreadMXBean;
 import io.lockstep.core.Build;
 import io.lockstep.core.MemberMode;
+import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.simulation.Mutants;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.Convert;
@@ -22,6 +23,8 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetHealRate;
 import io.lockstep.wire.message.VolumeSet;
 import java.lang.management.ManagementFactory;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.UUID;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -31,14 +34,18 @@ import org.junit.jupiter.api.Test;
  * Compares what an idle master does in clusters of two sizes. The master is that of production; its
  * storage daemons only send heartbeats. Allocated bytes stand for work, as they do not depend on
  * the load of the machine.
+ *
+ * <p>An idle master logs only stamps (P30). One entry covers all daemons.
  */
 @Tag("soak")
 class IdleMasterTest {
   private static final long SECOND_NS = 1_000_000_000L;
   private static final int SETS_PER_DAEMON = 20;
   private static final int SECONDS = 10;
+  private static final int STAMPS = (int) (SECONDS * SECOND_NS / KeeperTimes.DEFAULT.stampNs());
   private static final long TIB = 1L << 40;
 
+  private final List<LogOperation> logged = new ArrayList<>();
   private Cluster cluster;
   private LogOperation.Builder injected;
 
@@ -65,6 +72,7 @@ class IdleMasterTest {
 
       ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
       long index = cluster.masters().leader().log().appliedIndex();
+      logged.clear();
       long bytes = -threads.getCurrentThreadAllocatedBytes();
       long cpuNs = -threads.getCurrentThreadCpuTime();
       pass(SECONDS);
@@ -74,7 +82,10 @@ class IdleMasterTest {
           "%d daemons, each second: %d KiB allocated, %d ms of CPU%n",
           daemons, bytes / SECONDS / 1024, cpuNs / SECONDS / 1_000_000);
 
-      assertThat(cluster.masters().leader().log().appliedIndex()).isEqualTo(index);
+      assertThat(cluster.masters().leader().log().appliedIndex()).isEqualTo(index + STAMPS);
+      assertThat(logged)
+          .hasSize(STAMPS)
+          .allMatch(entry -> entry.getNoteStamps().getStoredCount() >= daemons);
       assertThat(
               ask(Request.newBuilder().setListMoves(ListMoves.getDefaultInstance()))
                   .getListMoves()
@@ -160,6 +171,7 @@ class IdleMasterTest {
     if (operation.hasSetHealRate()) {
       operation.mergeFrom(injected.build());
     }
+    logged.add(operation.build());
   }
 
   private Reply ask(Request.Builder request) {

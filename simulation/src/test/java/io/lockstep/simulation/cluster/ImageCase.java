@@ -11,8 +11,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.simulation.disk.InlineRow;
 import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.message.Caller;
@@ -26,8 +26,6 @@ import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.message.TokenMessage;
 import io.lockstep.wire.message.WriteObject;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -67,6 +65,17 @@ final class ImageCase implements AutoCloseable {
     write(IMAGE, sizeBytes - BLOCK, BLOCK, true);
     write(SMALL, 0, BLOCK, true);
     pass(3);
+  }
+
+  /** An image of one block begins as a row (P35). This waits until faults of files can hit it. */
+  static ImageCase writtenOut(Variants variants) {
+    ImageCase image = new ImageCase(variants, BLOCK);
+    byte[] row = InlineRow.key(image.object());
+    image.cluster.await(
+        "the image to be written out",
+        15,
+        () -> image.cluster.storages().stream().allMatch(node -> node.disk().row(row) == null));
+    return image;
   }
 
   private RequestHandler refusing(String host, RequestHandler handler) {
@@ -116,14 +125,13 @@ final class ImageCase implements AutoCloseable {
     return files.get(IMAGE).attributes().getInode();
   }
 
+  ObjectKey object() {
+    return new ObjectKey(cluster.masters().config().set(), inode());
+  }
+
   /** The file of the image on the disk of a member. */
   Path file(int member) {
-    try {
-      return new ReplicaDirectory(storage(member).disk().root(), storage(member).id())
-          .object(new ObjectKey(cluster.masters().config().set(), inode()));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return storage(member).disk().file(object());
   }
 
   ObjectState state(int member) {

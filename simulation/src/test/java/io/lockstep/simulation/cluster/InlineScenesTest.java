@@ -8,8 +8,6 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.Damage;
 import io.lockstep.simulation.disk.InlineRow;
-import io.lockstep.storage.store.InlineLimits;
-import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.message.ListObjects;
@@ -30,7 +28,7 @@ class InlineScenesTest {
   void rowOutlivesAFailedSyncOfItsDraft() {
     try (SizeCase it = saved(1)) {
       StorageNode node = it.cluster.storages().get(0);
-      node.disk().failSyncs(1);
+      node.disk().failObjectSyncs(1);
       it.pass(2 * LIFE_SECONDS);
       assertThat(node.disk().failedSyncs()).isOne();
       it.cutPower();
@@ -65,7 +63,7 @@ class InlineScenesTest {
       StorageNode node = it.cluster.storages().get(0);
       it.pass(3);
       node.kill(false);
-      assertThat(node.disk().damageRow(key(it), kind)).isTrue();
+      assertThat(node.disk().damageRow(it.object(), kind)).isTrue();
       node.start();
       it.pass(LIFE_SECONDS);
       assertWrittenOut(it, node);
@@ -85,12 +83,12 @@ class InlineScenesTest {
       StorageNode node = it.cluster.storages().get(0);
       it.pass(3);
       node.kill(false);
-      assertThat(node.disk().damageRow(key(it), Damage.FLIPPED_BIT)).isTrue();
+      assertThat(node.disk().damageRow(it.object(), Damage.FLIPPED_BIT)).isTrue();
       it.first.run(file -> file.append("more").fsync());
       node.start();
       it.pass(LIFE_SECONDS);
       assertThat(it.cluster.inStep(it.cluster.masters().config())).hasSize(3);
-      assertThat(node.disk().peek(node.disk().file(key(it)), 100))
+      assertThat(node.disk().peek(node.disk().file(it.object()), 100))
           .asString(UTF_8)
           .isEqualTo(TEXT + "more");
     }
@@ -103,7 +101,7 @@ class InlineScenesTest {
     try (SizeCase it = saved(replicas)) {
       StorageNode node = it.cluster.storages().get(member);
       it.first.mount.host().crash();
-      assertThat(node.disk().damageRow(key(it), kind)).isTrue();
+      assertThat(node.disk().damageRow(it.object(), kind)).isTrue();
       if (blackout) {
         it.cutPower();
         it.restorePower();
@@ -122,7 +120,7 @@ class InlineScenesTest {
     try (SizeCase it = saved(replicas)) {
       it.first.mount.host().crash();
       assertThat(it.cluster.storages())
-          .allMatch(node -> node.disk().damageRow(key(it), Damage.FLIPPED_BIT));
+          .allMatch(node -> node.disk().damageRow(it.object(), Damage.FLIPPED_BIT));
       it.pass(5 * LIFE_SECONDS);
 
       assertThat(it.cluster.masters().config().members())
@@ -148,7 +146,8 @@ class InlineScenesTest {
   @Test
   void forgottenRowIsNoHole() {
     Variants forgetful =
-        variants().withPeers((role, peers) -> address -> withoutBytes(peers.peer(address)));
+        Variants.production()
+            .withPeers((role, peers) -> address -> withoutBytes(peers.peer(address)));
     try (SizeCase it = new SizeCase(1, 1, forgetful)) {
       it.first.run(file -> file.append(TEXT).fsync());
 
@@ -196,7 +195,7 @@ class InlineScenesTest {
       it.cluster.ask(
           it.cluster.storages().get(0).address(),
           Request.newBuilder()
-              .setListObjects(ListObjects.newBuilder().setSet(key(it).set()))
+              .setListObjects(ListObjects.newBuilder().setSet(it.object().set()))
               .build(),
           reply ->
               reply.getListMarks().getObjectsList().forEach(each -> sizes.add(each.getSize())));
@@ -215,7 +214,7 @@ class InlineScenesTest {
   @Test
   void healingMemberBeginsNoRow() {
     Variants stuckHeals =
-        variants()
+        Variants.production()
             .withPeers(
                 (role, peers) ->
                     address ->
@@ -258,28 +257,22 @@ class InlineScenesTest {
             });
   }
 
-  private static Variants variants() {
-    return Variants.production().withInline(() -> InlineLimits.PRODUCTION);
-  }
-
   private static SizeCase saved(int replicas) {
-    SizeCase it = new SizeCase(1, replicas, variants());
+    SizeCase it = new SizeCase(1, replicas, Variants.production());
     it.pass(2);
     it.first.run(file -> file.append(TEXT).fsync());
     assertThat(it.cluster.storages()).allMatch(node -> isInline(it, node));
     return it;
   }
 
-  private static ObjectKey key(SizeCase it) {
-    return new ObjectKey(it.cluster.masters().config().set(), it.first.inode());
-  }
-
   private static boolean isInline(SizeCase it, StorageNode node) {
-    return node.disk().row(InlineRow.key(key(it))) != null;
+    return node.disk().row(InlineRow.key(it.object())) != null;
   }
 
   private static void assertWrittenOut(SizeCase it, StorageNode node) {
     assertThat(isInline(it, node)).as("has a row").isFalse();
-    assertThat(node.disk().peek(node.disk().file(key(it)), 100)).asString(UTF_8).isEqualTo(TEXT);
+    assertThat(node.disk().peek(node.disk().file(it.object()), 100))
+        .asString(UTF_8)
+        .isEqualTo(TEXT);
   }
 }

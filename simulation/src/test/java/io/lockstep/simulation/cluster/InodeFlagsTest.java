@@ -98,7 +98,8 @@ class InodeFlagsTest {
 
   @Test
   void flagThatArrivesUnderALaterLeaseIsNotSet() {
-    try (SizeCase scene = new SizeCase(1, 1, Variants.production())) {
+    // A patient mount would keep its lease until the flag is set.
+    try (SizeCase scene = new SizeCase(1, 1, Variants.production().withCallTimeouts())) {
       scene.first.run(program -> program.append("a").fsync());
       scene.holdPastTimeout(request -> request.getSetAttributes().hasFlags());
       scene.second.start(program -> program.set(flags(InodeFlags.IMMUTABLE)));

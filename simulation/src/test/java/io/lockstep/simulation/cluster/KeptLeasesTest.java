@@ -159,7 +159,8 @@ class KeptLeasesTest extends ReadersCase {
             });
     long file = writtenAndRead("f");
     pass(7);
-    cluster.storages().forEach(node -> node.kill(true));
+    // A power cut could bring the dirty mark back, and settling would then recall the lease.
+    cluster.storages().forEach(node -> node.kill(false));
     cluster.storages().forEach(StorageNode::start);
     pass(8);
     assertThat(reader.vfs().openInodes().contains(file)).isEqualTo(mutant);
@@ -222,7 +223,7 @@ class KeptLeasesTest extends ReadersCase {
     on(reader, () -> reader.vfs().lookup(root, BehindCase.name("f")));
     // lockd recalls the lease, too, but only once the file is settled.
     arrives = push -> !push.hasRecallLease();
-    cluster.storages().forEach(node -> node.kill(true));
+    cluster.storages().forEach(StorageNode::killLosingUnsynced);
     cluster.storages().forEach(StorageNode::start);
     pass(3);
     assertThat(on(reader, () -> reader.vfs().attributes(file)).getSize()).isEqualTo(3);

@@ -25,6 +25,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Tests writes that wait through an outage. If no master runs for longer than a lease lives, the
@@ -62,9 +64,28 @@ class LateWriteTest {
     cluster.close();
   }
 
+  /** A patient mount would report its lease to the next lockd. */
+  private static Variants losingLeases() {
+    return Variants.production().withCallTimeouts();
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"BROKEN", "SLOW"})
+  void patientMountFinishesItsWrite(Path path) {
+    start(Variants.production());
+    assertThat(writeAcrossAnOutage(path)).isEqualTo(ErrorCode.OK);
+    assertThat(readElsewhere()).isEqualTo("newest");
+  }
+
+  @Test
+  void patientMountSparesNewerBytes() {
+    start(Variants.production());
+    assertThat(overwriteBeforeALateWrite()).isEqualTo("theirs");
+  }
+
   @Test
   void writeIsNotRepeatedAfterItsLease() {
-    start(Variants.production());
+    start(losingLeases());
     assertThat(writeAcrossAnOutage(Path.BROKEN)).isEqualTo(ErrorCode.IO_ERROR);
     pass(15);
     assertThat(readElsewhere()).isEqualTo("old");
@@ -72,7 +93,7 @@ class LateWriteTest {
 
   @Test
   void writeThatArrivesAfterItsLeaseIsNotConfirmed() {
-    start(Variants.production());
+    start(losingLeases());
     assertThat(writeAcrossAnOutage(Path.SLOW)).isEqualTo(ErrorCode.IO_ERROR);
   }
 
@@ -91,7 +112,7 @@ class LateWriteTest {
 
   @Test
   void fenceKeepsALateWriteFromNewerBytes() {
-    start(Variants.production().with(new TokensAlone()));
+    start(losingLeases().with(new TokensAlone()));
 
     assertThat(overwriteBeforeALateWrite()).isEqualTo("theirs");
   }
@@ -113,7 +134,7 @@ class LateWriteTest {
             return false;
           }
         };
-    start(Variants.production().with(mutant));
+    start(losingLeases().with(mutant));
     assertThat(overwriteBeforeALateWrite()).isEqualTo("newest");
   }
 
@@ -216,7 +237,7 @@ class LateWriteTest {
             return rules;
           }
         };
-    start(Variants.production().withLeases(mount -> hooks));
+    start(losingLeases().withLeases(mount -> hooks));
   }
 
   private void start(Variants variants) {
@@ -242,7 +263,7 @@ class LateWriteTest {
     pass(2);
     writes = path;
     Applications late = new Applications(cluster);
-    late.on(
+    late.asOneCall(
         writer,
         () -> {
           long handle = open(writer).handle();

@@ -16,11 +16,12 @@ import org.junit.jupiter.api.Test;
 /**
  * Tests a write under a file lock that waits for its lease while the master's messages do not reach
  * its mount. The mount loses the file lock, but not its session. When the lease comes, others may
- * have the lock, so the write must fail.
+ * have the lock, so the write must fail. Only a mount with a timeout loses a lock in this way
+ * (P32).
  */
 class LostLockTest {
 
-  private final Cluster cluster = new Cluster(1, 3, 2, Variants.production());
+  private final Cluster cluster = new Cluster(1, 3, 2, Variants.production().withCallTimeouts());
   private final MountNode one = cluster.mounts().get(0);
   private final MountNode two = cluster.mounts().get(1);
   private final Applications applications = new Applications(cluster);

@@ -256,10 +256,10 @@ class MissingObjectTest {
 
   /** The first member is away, and a sync of the image has failed on the third. */
   private static ImageCase syncFailsOnOneOfTwo(Variants variants) {
-    ImageCase image = new ImageCase(variants, BLOCK);
+    ImageCase image = ImageCase.writtenOut(variants);
     image.storage(1).kill(false);
     image.write(IMAGE, 0, BLOCK, true);
-    image.storage(3).disk().failSyncs(1);
+    image.storage(3).disk().failObjectSyncs(1);
     assertThat(image.tryWrite(IMAGE, 0, BLOCK, true)).isNotEqualTo(ErrorCode.OK);
     return image;
   }
@@ -296,7 +296,7 @@ class MissingObjectTest {
 
   @Test
   void errorThatHasPassedDoesNotMakeAGoodCopyBad() {
-    try (ImageCase image = new ImageCase(Variants.production(), BLOCK)) {
+    try (ImageCase image = ImageCase.writtenOut(Variants.production())) {
       image.storage(1).kill(false);
       image.write(IMAGE, 0, BLOCK, true);
       image.refuse(ErrorCode.CORRUPT, (host, request) -> request.hasHashObject());
@@ -326,7 +326,7 @@ class MissingObjectTest {
 
   private static boolean readsAfterASyncOfTheLastCopyFailed(Variants variants) {
     try (ImageCase image = twoMissIt(variants)) {
-      image.storage(1).disk().failSyncs(1);
+      image.storage(1).disk().failObjectSyncs(1);
       image.dieWriting(0, "storage1");
       assertThat(image.syncsOn(1)).isFalse();
       image.storage(1).kill(false);
@@ -356,7 +356,7 @@ class MissingObjectTest {
   }
 
   private static boolean readsFromAnEmptiedCopy(Variants variants) {
-    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+    try (ImageCase image = ImageCase.writtenOut(variants)) {
       spoil(image, 3);
       // Heal puts the second copy aside, and cannot fill the new one before its source is gone.
       image.dieWriting(0, "storage2");

@@ -103,7 +103,7 @@ class MountSyncTest {
   @Test
   void badFileFailsOneSync() {
     try (UnsyncedCase c = new UnsyncedCase(1)) {
-      c.storage(0).disk().failSyncs(1);
+      c.storage(0).disk().failObjectSyncs(1);
       assertThat(c.syncRoot()).isEqualTo(ErrorCode.IO_ERROR);
       assertThat(c.syncRoot()).isEqualTo(ErrorCode.OK);
       assertThat(c.fsync()).isNotEqualTo(ErrorCode.OK);

@@ -74,7 +74,7 @@ class OrderlyStopTest {
 
   @Test
   void syncWaitsForAMemberThatHasJustStarted() {
-    try (UnsyncedCase c = new UnsyncedCase(2, Variants.production().withPatientMounts())) {
+    try (UnsyncedCase c = new UnsyncedCase(2)) {
       c.stopAll();
       c.storage(0).start();
       Applications syncer = c.begin(() -> c.files().fsync(c.handle, false));
@@ -119,7 +119,7 @@ class OrderlyStopTest {
   @Test
   void failedLastSyncIsALoss() {
     try (UnsyncedCase c = new UnsyncedCase(1)) {
-      c.storage(0).disk().failSyncs(1);
+      c.storage(0).disk().failObjectSyncs(1);
       c.stopAll();
       c.startAll();
       assertThat(c.fsync()).isEqualTo(ErrorCode.IO_ERROR);
@@ -139,7 +139,7 @@ class OrderlyStopTest {
   @Test
   void syncThatHasJustFailedIsALoss() {
     try (UnsyncedCase c = new UnsyncedCase(1)) {
-      c.storage(0).disk().failSyncs(1);
+      c.storage(0).disk().failObjectSyncs(1);
       while (c.storage(0).disk().failedSyncs() == 0) {
         assertThat(c.cluster.time().step()).isTrue();
       }
@@ -152,7 +152,7 @@ class OrderlyStopTest {
   @Test
   void earlierFailedSyncIsALoss() {
     try (UnsyncedCase c = new UnsyncedCase(1)) {
-      c.storage(0).disk().failSyncs(1);
+      c.storage(0).disk().failObjectSyncs(1);
       c.passMs(5000);
       c.stopAll();
       c.startAll();

@@ -44,9 +44,7 @@ final class OutageScenes implements AutoCloseable {
   }
 
   OutageScenes(int replicas, int segmentBytes) {
-    cluster =
-        new Cluster(
-            1, replicas, 2, Variants.production().withPatientMounts().withSegments(segmentBytes));
+    cluster = new Cluster(1, replicas, 2, Variants.production().withSegments(segmentBytes));
     cluster.start(replicas);
     mount = cluster.mounts().get(0);
     other = cluster.mounts().get(1);

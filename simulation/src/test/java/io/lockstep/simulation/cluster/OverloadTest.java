@@ -21,19 +21,48 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Slow processes make calls slow, but no call fails (P8, P13). */
 class OverloadTest {
   private static final long SECOND_NS = 1_000_000_000L;
 
+  /** A patient mount outlasts most mutants of these rules, so they need one with a timeout. */
+  enum Mounts {
+    PATIENT,
+    WITH_TIMEOUT;
+
+    Variants variants() {
+      return this == PATIENT ? Variants.production() : Variants.production().withCallTimeouts();
+    }
+  }
+
   private Cluster cluster;
   private Applications applications;
   private boolean working;
+
+  static Stream<Arguments> pauses() {
+    return onBoth(Stream.of(1, 2, 3));
+  }
+
+  static Stream<Arguments> calls() {
+    return onBoth(Stream.of("read", "write", "lookup", "lock", "create"));
+  }
+
+  static Stream<Arguments> seeds() {
+    return onBoth(LongStream.rangeClosed(1, Long.getLong("overload.seeds", 2)).boxed());
+  }
+
+  private static Stream<Arguments> onBoth(Stream<?> values) {
+    return values.flatMap(
+        value -> Stream.of(Mounts.values()).map(mounts -> Arguments.of(mounts, value)));
+  }
 
   @AfterEach
   void close() {
@@ -41,9 +70,9 @@ class OverloadTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2, 3})
-  void writesWaitForMembersThatTheSetNeeds(int paused) {
-    start(1, 1, Variants.production());
+  @MethodSource("pauses")
+  void writesWaitForMembersThatTheSetNeeds(Mounts mounts, int paused) {
+    start(1, 1, mounts.variants());
     pauseDaemons(paused);
     assertThat(work(15)).containsOnly(ErrorCode.OK);
   }
@@ -53,7 +82,8 @@ class OverloadTest {
     start(
         1,
         1,
-        Variants.production()
+        Mounts.WITH_TIMEOUT
+            .variants()
             .with(
                 new KeeperRules() {
                   @Override
@@ -67,28 +97,31 @@ class OverloadTest {
 
   @Test
   void writesFailIfThoseMembersStaySilent() {
-    start(1, 1, Variants.production());
+    start(1, 1, Mounts.WITH_TIMEOUT.variants());
     cluster.storages().subList(0, 2).forEach(node -> node.host().pause(100 * SECOND_NS));
     assertThat(work(1)).containsOnly(ErrorCode.NOT_ENOUGH_REPLICAS);
   }
 
-  @Test
-  void membersMayAlwaysAnswerLate() {
-    start(1, 1, Variants.production());
+  @ParameterizedTest
+  @EnumSource
+  void membersMayAlwaysAnswerLate(Mounts mounts) {
+    start(1, 1, mounts.variants());
     delayAnswers("storage", 5 * SECOND_NS);
     assertThat(work(15)).containsOnly(ErrorCode.OK);
   }
 
-  @Test
-  void masterMayAlwaysAnswerLate() {
-    start(1, 1, Variants.production());
+  @ParameterizedTest
+  @EnumSource
+  void masterMayAlwaysAnswerLate(Mounts mounts) {
+    start(1, 1, mounts.variants());
     delayAnswers("master", 3 * SECOND_NS);
     assertThat(work(25)).containsOnly(ErrorCode.OK);
   }
 
-  @Test
-  void leasesEndWithNothingUnsentWhileTheMasterIsAway() {
-    start(1, 1, Variants.production());
+  @ParameterizedTest
+  @EnumSource
+  void leasesEndWithNothingUnsentWhileTheMasterIsAway(Mounts mounts) {
+    start(1, 1, mounts.variants());
     assertThat(workWithoutMaster()).containsOnly(ErrorCode.OK);
   }
 
@@ -97,7 +130,8 @@ class OverloadTest {
     start(
         1,
         1,
-        Variants.production()
+        Mounts.WITH_TIMEOUT
+            .variants()
             .with(
                 new CoherenceRules() {
                   @Override
@@ -109,9 +143,9 @@ class OverloadTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"read", "write", "lookup", "lock", "create"})
-  void callAfterAPauseThatEndedTheSessionWaitsForTheNext(String call) {
-    SizeCase it = new SizeCase(1, 3, Variants.production());
+  @MethodSource("calls")
+  void callAfterAPauseThatEndedTheSessionWaitsForTheNext(Mounts mounts, String call) {
+    SizeCase it = new SizeCase(1, 3, mounts.variants());
     cluster = it.cluster;
     it.first.run(file -> file.append("a").fsync());
     pass(5);
@@ -142,7 +176,7 @@ class OverloadTest {
 
   @Test
   void callThatMayRelyOnALostLockDoesNotWaitForTheNextSession() {
-    SizeCase it = new SizeCase(1, 3, Variants.production());
+    SizeCase it = new SizeCase(1, 3, Mounts.WITH_TIMEOUT.variants());
     cluster = it.cluster;
     it.first.run(OverloadTest::lock);
     it.first.mount.host().pause(20 * SECOND_NS);
@@ -155,9 +189,10 @@ class OverloadTest {
     assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
   }
 
-  @Test
-  void fileStaysOpenInTheNextSession() {
-    SizeCase it = new SizeCase(1, 3, Variants.production());
+  @ParameterizedTest
+  @EnumSource
+  void fileStaysOpenInTheNextSession(Mounts mounts) {
+    SizeCase it = new SizeCase(1, 3, mounts.variants());
     cluster = it.cluster;
     it.first.run(file -> file.append("a").fsync());
     it.hold(Request::hasOpenInode);
@@ -173,14 +208,10 @@ class OverloadTest {
     assertThat(it.first.content()).isEqualTo("a");
   }
 
-  static LongStream seeds() {
-    return LongStream.rangeClosed(1, Long.getLong("overload.seeds", 2));
-  }
-
   @ParameterizedTest
   @MethodSource("seeds")
-  void allProcessesPauseAtRandom(long seed) {
-    start(seed, seed % 2 == 0 ? 3 : 1, Variants.production());
+  void allProcessesPauseAtRandom(Mounts mounts, long seed) {
+    start(seed, seed % 2 == 0 ? 3 : 1, mounts.variants());
     Random random = new Random(seed);
     cluster.masters().nodes().forEach(node -> starve(node.host(), random, 3));
     cluster.storages().forEach(node -> starve(node.host(), random, 5));

@@ -61,7 +61,7 @@ class OwnAttributesTest {
   }
 
   private static void chownANewFile() {
-    try (UnsyncedCase it = new UnsyncedCase(3, Variants.production().withNamesBehind())) {
+    try (UnsyncedCase it = new UnsyncedCase(3)) {
       it.fsync();
       it.cluster.network().swallow(Request.BodyCase.SET_ATTRIBUTES);
       it.run(
@@ -112,7 +112,8 @@ class OwnAttributesTest {
 
   @Test
   void syncedBytesStayInTheSizeWhileALeaseEndsUnclean() {
-    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+    // A patient mount never gives up the report.
+    try (SizeCase it = new SizeCase(1, 3, Variants.production().withCallTimeouts())) {
       it.first.run(file -> file.append("synced").fsync());
       it.holdPastTimeout(Request::hasRefreshInodes);
       it.hold(request -> request.hasRefreshInodes() || request.hasReleaseLeases());

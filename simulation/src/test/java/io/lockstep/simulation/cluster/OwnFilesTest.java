@@ -3,22 +3,20 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Request.BodyCase;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** A small new file stays open at the master for as long as its lease (P20). */
 class OwnFilesTest extends BehindCase {
-  @BeforeEach
-  void writeAFile() {
-    start(BehindRules.PRODUCTION);
+  private void writeAFile(Variants variants) {
+    start(variants);
     run(first, () -> write("file"));
   }
 
   @Test
   void readingNeedsNoMessage() {
+    writeAFile(Variants.production());
     pass(4);
     sent.clear();
     run(first, () -> assertThat(read(first, "file")).isEqualTo("file"));
@@ -27,12 +25,14 @@ class OwnFilesTest extends BehindCase {
 
   @Test
   void fileIsClosedWhenItsLeaseIsIdle() {
+    writeAFile(Variants.production());
     pass(7);
     assertClosed();
   }
 
   @Test
   void fileIsClosedAtARecall() {
+    writeAFile(Variants.production());
     run(second, () -> assertThat(read(second, "file")).isEqualTo("file"));
     pass(0.5);
     assertClosed();
@@ -40,6 +40,8 @@ class OwnFilesTest extends BehindCase {
 
   @Test
   void fileIsClosedIfItNeverGetsALease() {
+    // A patient mount would go on waiting for that lease.
+    writeAFile(Variants.production().withCallTimeouts());
     forge =
         request -> request.hasApplyChanges() ? Replies.failure(ErrorCode.SESSION_ENDED, "") : null;
     pass(40);

@@ -101,7 +101,6 @@ abstract class ReadersCase {
             3,
             2,
             Variants.production()
-                .withNamesBehind()
                 .withPeers(this::wrap)
                 .withLeases(mount -> hooks)
                 .withPushes(push -> arrives.test(push)));

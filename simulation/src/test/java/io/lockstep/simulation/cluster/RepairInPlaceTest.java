@@ -6,10 +6,12 @@ import static io.lockstep.simulation.cluster.ImageCase.SMALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.simulation.disk.Damage;
 import io.lockstep.simulation.disk.SimLayerRules;
 import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
@@ -33,6 +35,20 @@ class RepairInPlaceTest {
   }
 
   @Test
+  void rowOutlivesTheSameThreeFaults() {
+    try (ImageCase image = new ImageCase(SmallFiles.IN_ROWS.variants(), BLOCK)) {
+      SmallFiles.IN_ROWS.damage(image.storage(2), image.object(), Damage.FLIPPED_BIT);
+      SmallFiles.IN_ROWS.failNextSync(image.storage(1));
+      image.tryWrite(IMAGE, BLOCK, BLOCK, true);
+      image.storage(3).kill(true);
+      image.cluster.await("the daemon to end", 5, () -> !image.storage(1).host().isUp());
+      image.storage(1).start();
+      image.pass(25);
+      assertThat(image.read(IMAGE)).isEqualTo(ErrorCode.OK);
+    }
+  }
+
+  @Test
   void emptyingALostCopyIsCaught() throws IOException {
     HealRules mutant = RepairVariant.EMPTIES_LOST_COPY.rules();
     assertThat(readsAfterThreeFaults(Variants.production().with(mutant))).isFalse();
@@ -51,11 +67,11 @@ class RepairInPlaceTest {
   }
 
   private static boolean readsAfterThreeFaults(Variants variants) throws IOException {
-    try (ImageCase image = new ImageCase(variants, BLOCK)) {
+    try (ImageCase image = ImageCase.writtenOut(variants)) {
       try (FileChannel file = FileChannel.open(image.file(2), StandardOpenOption.WRITE)) {
         file.write(ByteBuffer.allocate(BLOCK / 2), 0);
       }
-      image.storage(1).disk().failSyncs(1);
+      image.storage(1).disk().failObjectSyncs(1);
       image.write(IMAGE, 2 * BLOCK, BLOCK, true);
       image.storage(3).kill(true);
       image.pass(25);
@@ -75,7 +91,7 @@ class RepairInPlaceTest {
     Variants mutant = Variants.production();
     mutant.layers =
         blocks ->
-            new SimLayerRules(blocks) {
+            new SimLayerRules(blocks, InlineLimits.PRODUCTION) {
               @Override
               protected boolean rewritesUnmappedEnd() {
                 return false;
@@ -100,7 +116,7 @@ class RepairInPlaceTest {
                           .setRequestId(1)));
       it.cluster.await("the snapshot", 30, snapshot::isDone);
       it.first.run(file -> file.write(0, "y").fsync());
-      only.disk().failSyncs(1);
+      only.disk().failObjectSyncs(1);
       it.first.start(file -> file.append("end").fsync());
       assertThat(it.first.await()).isNotEqualTo(ErrorCode.OK);
       only.kill(false);
@@ -120,7 +136,7 @@ class RepairInPlaceTest {
 
   private static boolean isEqualAfterHealAndPowerCut(Variants variants) {
     try (ImageCase image = new ImageCase(variants, 3 * BLOCK)) {
-      image.storage(1).disk().failSyncs(1);
+      image.storage(1).disk().failObjectSyncs(1);
       image.write(IMAGE, 0, BLOCK, true);
       assertThat(image.endsEqual()).isTrue();
       // Makes the end of the repair durable.

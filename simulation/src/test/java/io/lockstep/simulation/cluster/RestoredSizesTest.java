@@ -5,14 +5,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.simulation.disk.Damage;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A restored master takes the sizes of files from the members, one of which has a bad disk. */
 class RestoredSizesTest {
   @ParameterizedTest
-  @EnumSource(names = {"LOST_TAIL", "LOST_FILE"})
-  void fileKeepsItsBytesThoughTheFirstMemberHasLostThem(Damage damage) {
-    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+  @CsvSource({
+    "IN_ROWS, LOST_TAIL",
+    "IN_ROWS, LOST_FILE",
+    "IN_FILES, LOST_TAIL",
+    "IN_FILES, LOST_FILE"
+  })
+  void fileKeepsItsBytesThoughTheFirstMemberHasLostThem(SmallFiles small, Damage damage) {
+    try (SizeCase it = new SizeCase(1, 3, small.variants())) {
       MasterNodes masters = it.cluster.masters();
       it.first.run(file -> file.append("old").fsync());
       it.pass(3);
@@ -21,7 +26,7 @@ class RestoredSizesTest {
       it.pass(3);
       StorageNode first = it.cluster.storages().get(0);
       first.kill(false);
-      assertThat(first.disk().damage(damage)).isTrue();
+      small.damage(first, it.object(), damage);
       first.start();
       it.pass(3);
 

@@ -50,8 +50,7 @@ class RestoredSnapshotsTest {
   @ParameterizedTest
   @EnumSource
   void passes(Scene scene) {
-    try (SizeCase started =
-        new SizeCase(1, 3, Variants.production().with(Timing.USUAL.withStamps()))) {
+    try (SizeCase started = new SizeCase(1, 3, Variants.production())) {
       it = started;
       save("file", "old");
       save("other", "same");

@@ -53,8 +53,7 @@ abstract class ReturnStage implements AutoCloseable {
     this(1, Variants.production());
   }
 
-  ReturnStage(int replicas, Variants base) {
-    Variants variants = base.withPatientMounts().withNamesBehind();
+  ReturnStage(int replicas, Variants variants) {
     cluster =
         new Cluster(
             1,

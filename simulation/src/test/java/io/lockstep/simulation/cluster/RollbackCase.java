@@ -30,13 +30,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A simulated cluster with stamps, a replica on each daemon, and one mount that writes texts. */
+/** A simulated cluster with a replica on each daemon, and one mount that writes texts. */
 final class RollbackCase implements AutoCloseable {
   final Cluster cluster;
   private final Applications applications;
 
   RollbackCase(int replicas) {
-    cluster = new Cluster(1, replicas, 1, Variants.production().with(Timing.USUAL.withStamps()));
+    cluster = new Cluster(1, replicas, 1, Variants.production());
     applications = new Applications(cluster);
     cluster.start();
   }

@@ -1,6 +1,7 @@
 package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
@@ -41,9 +42,6 @@ class SegmentRacesTest {
   private static final int SEGMENT = 4096;
   private static final int START = SEGMENT - 3;
 
-  /** Chance decides whether a power cut undoes a change. */
-  private static final int SEEDS_MAX = 12;
-
   /** How late the master's seals of segments are. */
   private long sealDelayMs;
 
@@ -51,28 +49,30 @@ class SegmentRacesTest {
 
   @ParameterizedTest
   @EnumSource
-  void productionIsRightWhereTheMutantIsNot(SegmentMutant mutant) throws Exception {
-    for (int seed = 1; seed <= SEEDS_MAX; seed++) {
-      // Later levels empty segments only when a file's list of cuts is long.
-      int level =
-          mutant == SegmentMutant.DROPS_WITH_BYTES ? FeatureLevel.THIRD : FeatureLevel.HIGHEST;
-      run(seed, Variants.production().withFirstLevel(level), () -> scene(mutant));
-      try {
-        runMutant(seed, mutant, level);
-      } catch (AssertionError caught) {
-        System.out.println(
-            mutant + ", seed " + seed + ": " + caught.getMessage().replaceAll("\\s+", " "));
-        return;
-      }
+  void productionIsRightWhereTheMutantIsNot(SegmentMutant mutant) {
+    for (SmallFiles small : SmallFiles.values()) {
+      run(small.applyTo(variants(mutant)), () -> scene(mutant));
     }
-    throw new AssertionError(mutant + " survives " + SEEDS_MAX + " seeds");
+    AssertionError caught = assertThrows(AssertionError.class, () -> runMutant(mutant));
+    System.out.println(mutant + ": " + caught.getMessage().replaceAll("\\s+", " "));
   }
 
-  private static void runMutant(long seed, SegmentMutant mutant, int level) throws Exception {
+  private static Variants variants(SegmentMutant mutant) {
+    return switch (mutant) {
+      // Later levels empty segments only when a file's list of cuts is long.
+      case DROPS_WITH_BYTES -> Variants.production().withFirstLevel(FeatureLevel.THIRD);
+      // A patient mount keeps its lease, so its truncation is not late.
+      case UNMARKED_LAYOUT, TAKES_OLD_TOKEN -> Variants.production().withCallTimeouts();
+      default -> Variants.production();
+    };
+  }
+
+  /** A row would hide a missing sync, because it is soon written out. */
+  private static void runMutant(SegmentMutant mutant) {
     mutant.run(
         () -> {
           SegmentRacesTest test = new SegmentRacesTest();
-          test.run(seed, Variants.production().withFirstLevel(level), () -> test.scene(mutant));
+          test.run(variants(mutant).withoutInline(), () -> test.scene(mutant));
         });
   }
 
@@ -250,23 +250,21 @@ class SegmentRacesTest {
   }
 
   private void writeUnderALateLease() {
-    for (int seed = 1; seed <= 3; seed++) {
-      run(
-          seed,
-          Variants.production(),
-          () -> {
-            it.second.run(file -> file.fsync());
-            writeAcross();
-            it.hold(request -> request.getAcquireLease().getSegment());
-            it.first.start(file -> file.write(SEGMENT, "x"));
-            assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
-            it.first.run(SizeCase.Program::close);
-            it.pass(9);
-            it.holdNoMore();
-            it.deliver();
-            syncOverwriteOnTheOtherMount();
-          });
-    }
+    // A patient mount gives up no write.
+    run(
+        Variants.production().withCallTimeouts(),
+        () -> {
+          it.second.run(file -> file.fsync());
+          writeAcross();
+          it.hold(request -> request.getAcquireLease().getSegment());
+          it.first.start(file -> file.write(SEGMENT, "x"));
+          assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
+          it.first.run(SizeCase.Program::close);
+          it.pass(9);
+          it.holdNoMore();
+          it.deliver();
+          syncOverwriteOnTheOtherMount();
+        });
   }
 
   @Test
@@ -278,7 +276,6 @@ class SegmentRacesTest {
 
   private void answerAFormerReleaseLate() {
     run(
-        1,
         Variants.production(),
         () -> {
           it.second.run(file -> file.fsync());
@@ -355,29 +352,26 @@ class SegmentRacesTest {
     assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
   }
 
-  @Test
-  void fsyncCoversAMountThatHasDiedWithTheMaster() {
-    for (long seed = 1; seed <= 4; seed++) {
-      run(
-          seed,
-          Variants.production(),
-          () -> {
-            writeAcross();
-            it.first.run(file -> file.truncate(3 * SEGMENT));
-            it.pass(8);
-            it.first.run(file -> file.write(SEGMENT, "DEF"));
-            it.pass(0.1);
-            it.first.mount.host().crash();
-            it.loseMaster(0.5);
-            syncOnTheOtherMount(2000);
-          });
-    }
+  @ParameterizedTest
+  @EnumSource
+  void fsyncCoversAMountThatHasDiedWithTheMaster(SmallFiles small) {
+    run(
+        small.variants(),
+        () -> {
+          writeAcross();
+          it.first.run(file -> file.truncate(3 * SEGMENT));
+          it.pass(8);
+          it.first.run(file -> file.write(SEGMENT, "DEF"));
+          it.pass(0.1);
+          it.first.mount.host().crash();
+          it.loseMaster(0.5);
+          syncOnTheOtherMount(2000);
+        });
   }
 
   @Test
   void unusedLeaseHidesNoLaterSize() {
     run(
-        1,
         Variants.production(),
         () -> {
           writeAcross();
@@ -397,7 +391,6 @@ class SegmentRacesTest {
     for (int sent = 1; !found.contains("abcdef!") && sent < 100; sent++) {
       AtomicInteger left = new AtomicInteger(sent);
       run(
-          1,
           Variants.production(),
           () -> {
             long backup = it.cluster.masters().appliedIndex();
@@ -423,7 +416,6 @@ class SegmentRacesTest {
     for (int sent = 1; left.get() < 0; sent++) {
       left.set(sent);
       run(
-          1,
           Variants.production(),
           () -> {
             long backup = it.cluster.masters().appliedIndex();
@@ -445,7 +437,6 @@ class SegmentRacesTest {
   @Test
   void otherMountUsesTheFileWhileManySegmentsAreDropped() {
     run(
-        1,
         Variants.production().withFirstLevel(FeatureLevel.THIRD),
         () -> {
           it.first.run(file -> file.append("x".repeat(40 * SEGMENT)).fsync());
@@ -468,18 +459,18 @@ class SegmentRacesTest {
   }
 
   private void restartAll() {
-    it.cutPower();
+    it.cutPowerLosingUnsynced();
     it.holdNoMore();
     it.restorePower();
     it.pass(5);
   }
 
-  private void run(long seed, Variants variants, Runnable scene) {
+  private void run(Variants variants, Runnable scene) {
     sealDelayMs = 0;
     variants
         .withSegments(SEGMENT)
         .withPeers((role, peers) -> address -> sealingLate(peers.peer(address)));
-    try (SizeCase made = new SizeCase(seed, 3, 1, variants)) {
+    try (SizeCase made = new SizeCase(1, 3, 1, variants)) {
       it = made;
       it.first.run(file -> file.truncate(START).fsync());
       it.pass(4);

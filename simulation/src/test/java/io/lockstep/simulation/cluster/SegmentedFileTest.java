@@ -198,7 +198,7 @@ class SegmentedFileTest {
   @Test
   void fileOfTheThirdLevelOutgrowsItsLimitAfterTheUpgrade() {
     long end = Limits.FILE_BYTES_MAX;
-    beginAtThirdLevel();
+    beginAnew(Variants.production().withFirstLevel(FeatureLevel.THIRD));
     it.first.run(file -> file.write(end - 1, "a").fsync());
     it.first.start(file -> file.append("b"));
     assertThat(it.first.await()).isEqualTo(ErrorCode.FILE_TOO_BIG);
@@ -208,20 +208,16 @@ class SegmentedFileTest {
     assertThat(it.second.content(end - 1)).startsWith("ab.");
   }
 
-  private void beginAtThirdLevel() {
+  private void beginAnew(Variants variants) {
     it.close();
-    it =
-        new SizeCase(
-            1,
-            4,
-            1,
-            Variants.production().withSegments(SEGMENT).withFirstLevel(FeatureLevel.THIRD));
+    it = new SizeCase(1, 4, 1, variants.withSegments(SEGMENT));
     hearAllDisks();
   }
 
   @Test
   void truncationAtTheThirdLevelThatMeetsAnAbsentSetLeavesAShortFileThatWorks() {
-    beginAtThirdLevel();
+    // A patient mount would wait for the set.
+    beginAnew(Variants.production().withCallTimeouts().withFirstLevel(FeatureLevel.THIRD));
     List<Segment> all = spread();
     StorageNode head = holder(it.first.stat().getSet());
     it.first.run(file -> file.truncate(10 * LARGE_SEGMENT));
@@ -272,6 +268,8 @@ class SegmentedFileTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void setThatIsAwayFailsOnlyItsRanges(boolean hangs) {
+    // A patient mount would wait for the set.
+    beginAnew(Variants.production().withCallTimeouts());
     List<Segment> all = spread();
     List<StorageNode> needed =
         List.of(holder(it.first.stat().getSet()), holder(all.get(all.size() - 1).getSet()));

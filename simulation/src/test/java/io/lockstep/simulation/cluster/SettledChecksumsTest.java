@@ -19,6 +19,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Restarts, failures and repairs void checksums. A settled copy must have them all again. */
 class SettledChecksumsTest {
@@ -48,12 +49,12 @@ class SettledChecksumsTest {
   }
 
   /** The heal compares nothing, because the object was empty when its source answered. */
-  @Test
-  void writeThatOvertakesAHealKeepsItsChecksums() throws IOException {
+  @ParameterizedTest
+  @EnumSource
+  void writeThatOvertakesAHealKeepsItsChecksums(SmallFiles small) throws IOException {
     Delays delays = new Delays();
     try (SizeCase it =
-        new SizeCase(
-            1, 3, Variants.production().withPeers((role, peers) -> delays.delaying(peers)))) {
+        new SizeCase(1, 3, small.variants().withPeers((role, peers) -> delays.delaying(peers)))) {
       StorageNode healing = it.cluster.storages().get(2);
       healing.kill(false);
       it.first.run(file -> file.append("old").fsync().truncate(0).fsync());
@@ -69,9 +70,10 @@ class SettledChecksumsTest {
     }
   }
 
-  @Test
-  void growthThatAFullDiskRefusesKeepsTheLastChecksum() throws IOException {
-    try (SizeCase it = new SizeCase(1, 1, Variants.production())) {
+  @ParameterizedTest
+  @EnumSource
+  void growthThatAFullDiskRefusesKeepsTheLastChecksum(SmallFiles small) throws IOException {
+    try (SizeCase it = new SizeCase(1, 1, small.variants())) {
       SimDisk disk = it.cluster.storages().get(0).disk();
       it.first.run(file -> file.append("head").fsync());
       it.pass(3);
@@ -92,7 +94,7 @@ class SettledChecksumsTest {
       SimDisk disk = it.cluster.storages().get(2).disk();
       it.first.run(file -> file.append("head").truncate(20_000).fsync());
       it.pass(3);
-      disk.failSyncs(1);
+      disk.failObjectSyncs(1);
       it.first.run(file -> file.append("tail").fsync());
       it.pass(90);
       assertThat(disk.hasFailed()).isTrue();

@@ -9,6 +9,7 @@ import io.lockstep.core.Times;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
@@ -115,6 +116,11 @@ final class SizeCase implements AutoCloseable {
     return answer;
   }
 
+  /** The object of the file. */
+  ObjectKey object() {
+    return new ObjectKey(cluster.masters().config().set(), first.inode());
+  }
+
   MasterNode master() {
     return cluster.masters().nodes().get(0);
   }
@@ -135,6 +141,12 @@ final class SizeCase implements AutoCloseable {
 
   void cutPower() {
     cluster.storages().forEach(node -> node.kill(true));
+    pass(0.2);
+  }
+
+  /** Unlike {@link #cutPower}, this surely undoes every unsynced change. */
+  void cutPowerLosingUnsynced() {
+    cluster.storages().forEach(StorageNode::killLosingUnsynced);
     pass(0.2);
   }
 

@@ -11,6 +11,7 @@ import io.lockstep.wire.message.ClearLeases;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.Request;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -20,10 +21,13 @@ import org.junit.jupiter.params.provider.ValueSource;
  * production, and without the rule that it needs.
  */
 class SizeRacesTest {
-  /** Chance decides whether a power cut undoes a change. */
-  private static final int SEEDS_MAX = 12;
 
   private static final String OLD = "the old content";
+
+  /** A patient mount gives up neither a lease nor a report. */
+  private static final UnaryOperator<Variants> GIVING_UP = Variants::withCallTimeouts;
+
+  private UnaryOperator<Variants> settings = UnaryOperator.identity();
 
   @Test
   void truncationDoesNotOvertakeAnOlderSize() {
@@ -77,6 +81,7 @@ class SizeRacesTest {
 
   @Test
   void oldReportDoesNotReplaceASizeThatSettlingFoundRight() {
+    settings = GIVING_UP;
     check(
         "",
         SizeVariant.SKIPS_SAME_SIZE,
@@ -97,6 +102,7 @@ class SizeRacesTest {
   /** The mount has lost its lease before the next lockd begins, which finds no dirty mark. */
   @Test
   void lateTruncationIsFencedByTheNextLockd() {
+    settings = GIVING_UP;
     check(
         "confirmed",
         SizeVariant.NO_FENCE,
@@ -136,6 +142,7 @@ class SizeRacesTest {
    */
   @Test
   void reportThatWasGivenUpDoesNotReplaceANewerSize() {
+    settings = GIVING_UP;
     check(
         "oldnew",
         SizeVariant.FORGETS_REPORT,
@@ -252,15 +259,13 @@ class SizeRacesTest {
 
   @Test
   void repeatedFsyncCoversWhatAnotherMountHasClosedSince() {
-    for (int seed = 1; seed <= 4; seed++) {
-      try (SizeCase it = new SizeCase(seed, 1, Variants.production())) {
-        it.second.run(file -> file.fsync());
-        it.first.run(file -> file.append("closed").files().flush(file.handle()));
-        it.second.run(file -> file.fsync());
-        it.cutPower();
-        it.restorePower();
-        assertThat(it.second.content()).isEqualTo("closed");
-      }
+    try (SizeCase it = new SizeCase(1, 1, Variants.production())) {
+      it.second.run(file -> file.fsync());
+      it.first.run(file -> file.append("closed").files().flush(file.handle()));
+      it.second.run(file -> file.fsync());
+      it.cutPowerLosingUnsynced();
+      it.restorePower();
+      assertThat(it.second.content()).isEqualTo("closed");
     }
   }
 
@@ -335,26 +340,27 @@ class SizeRacesTest {
 
   private static void restartUnder(SizeCase it) {
     it.pass(0.5);
-    it.cutPower();
+    it.cutPowerLosingUnsynced();
     it.holdNoMore();
     it.restorePower();
   }
 
-  /** Finds a seed with which the mutant goes wrong. Production must be right with that seed. */
-  private static <T> void check(
+  /** Production must be right on rows and on files. */
+  private <T> void check(
       T right, SizeVariant mutant, T wrong, int replicas, Function<SizeCase, T> order) {
-    for (int seed = 1; seed <= SEEDS_MAX; seed++) {
-      if (run(seed, replicas, mutant, order).equals(wrong)) {
-        assertThat(run(seed, replicas, SizeVariant.LOCKSTEP, order)).isEqualTo(right);
-        return;
-      }
+    for (SmallFiles small : SmallFiles.values()) {
+      assertThat(run(small, replicas, SizeVariant.LOCKSTEP, order))
+          .as("%s", small)
+          .isEqualTo(right);
     }
-    throw new AssertionError(mutant + " survives " + SEEDS_MAX + " seeds");
+    // A row hides some mutants, because each synced mark also makes it durable.
+    assertThat(run(SmallFiles.IN_FILES, replicas, mutant, order)).as("%s", mutant).isEqualTo(wrong);
   }
 
-  private static <T> T run(
-      long seed, int replicas, SizeVariant variant, Function<SizeCase, T> order) {
-    try (SizeCase it = new SizeCase(seed, replicas, PlantedSizeRules.variants(variant.rules()))) {
+  private <T> T run(
+      SmallFiles small, int replicas, SizeVariant variant, Function<SizeCase, T> order) {
+    Variants variants = settings.apply(PlantedSizeRules.variants(variant.rules()));
+    try (SizeCase it = new SizeCase(1, replicas, small.applyTo(variants))) {
       return order.apply(it);
     }
   }

@@ -19,11 +19,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that lockd gives nothing to others on which a living mount still relies (P5). */
 class TrustedLeasesTest {
   private static final long SECOND_NS = 1_000_000_000L;
 
+  private final Variants variants = Variants.production();
   private Cluster cluster;
   private Applications applications;
   private MountNode holder;
@@ -45,7 +48,6 @@ class TrustedLeasesTest {
   }
 
   private void start() {
-    Variants variants = Variants.production();
     variants.withPushes(push -> !deaf);
     variants.withPeers((role, peers) -> role.equals("mount") ? lossy(peers) : peers);
     cluster = new Cluster(1, 1, 2, variants);
@@ -191,19 +193,40 @@ class TrustedLeasesTest {
     return found[0];
   }
 
-  @Test
-  void renewalsDoNotExtendALeaseOfWhichANewLockdHasNotHeard() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void renewalsDoNotExtendALeaseOfWhichANewLockdHasNotHeard(boolean timeouts) {
+    if (timeouts) {
+      variants.withCallTimeouts();
+    }
     assertThat(readUnderUnreportedLease()).isIn("nothing", "newer");
   }
 
-  /** Returns whether the holder relies on its lock when the rival has got it. */
-  private boolean reliesOnUnreportedLock() throws Outcome {
+  private void passOnUnreportedLock() {
     start();
     run(holder, () -> lock(holder, held));
     lost = Request::hasReclaimLocks;
     restartMaster();
     run(rival, () -> lock(rival, open(rival)));
+  }
+
+  /** Returns whether a holder with a timeout relies on its lock when the rival has got it. */
+  private boolean reliesOnUnreportedLock() throws Outcome {
+    variants.withCallTimeouts();
+    passOnUnreportedLock();
     return hasItsLock();
+  }
+
+  /** It drops the lock only when its next session has claimed it in vain (P32). */
+  @Test
+  void patientMountPausesUnderAFileLockOfWhichANewLockdHasNotHeard() {
+    passOnUnreportedLock();
+    assertThat(holder.isLeaseValid()).isFalse();
+    Applications late = new Applications(cluster);
+    late.on(holder, () -> write(holder, held.handle(), "late"));
+    late.await(1);
+    assertThat(late.codes()).doesNotContain(ErrorCode.OK);
+    run(rival, () -> assertThat(Applications.read(rival, open(rival).handle())).isEmpty());
   }
 
   @Test
@@ -213,6 +236,8 @@ class TrustedLeasesTest {
 
   @Test
   void countingAnUnansweredReportOfLeasesIsCaught() {
+    // lockd waits for the report of a patient mount, or for the end of its session (P32).
+    variants.withCallTimeouts();
     mutant = Request::hasReclaimLeases;
     assertThat(readUnderUnreportedLease()).isEqualTo("old");
   }

@@ -11,7 +11,6 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNode;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.cluster.StorageNode;
-import io.lockstep.simulation.cluster.Timing;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.tools.cli.options.ClusterOptions;
@@ -49,8 +48,7 @@ import java.util.stream.Stream;
 final class SimulatedMachines implements AutoCloseable {
   private static final long SECOND_NS = 1_000_000_000L;
 
-  private final Cluster cluster =
-      new Cluster(1, 3, 5, 1, Variants.production().with(Timing.USUAL.withStamps()));
+  private final Cluster cluster = new Cluster(1, 3, 5, 1, Variants.production());
   private final MountNode mount = cluster.mounts().get(0);
   private final List<Machine> machines = new ArrayList<>();
   private final ArrayDeque<StorageNode> spares;
