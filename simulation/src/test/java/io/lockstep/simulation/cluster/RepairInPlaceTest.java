@@ -6,11 +6,14 @@ import static io.lockstep.simulation.cluster.ImageCase.SMALL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.Damage;
 import io.lockstep.simulation.disk.SimLayerRules;
 import io.lockstep.simulation.explore.RepairVariant;
+import io.lockstep.simulation.world.SimNetwork.Stall;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.server.disk.OtherCopies;
 import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Request;
@@ -34,21 +37,38 @@ class RepairInPlaceTest {
     assertThat(readsAfterThreeFaults(wideRegions())).isTrue();
   }
 
-  /** Rot spoils a whole row, so only the third member takes the write. */
+  /** The first member gets back in step with a copy that only settling can make whole. */
   @Test
-  void rowOutlivesTheSameFaultsIfTheThirdMemberReturns() {
+  void rowOutlivesTheSameThreeFaults() {
     try (ImageCase image = new ImageCase(SmallFiles.IN_ROWS.variants(), BLOCK)) {
       SmallFiles.IN_ROWS.damage(image.storage(2), image.object(), Damage.FLIPPED_BIT);
       SmallFiles.IN_ROWS.failNextSync(image.storage(1));
-      image.tryWrite(IMAGE, BLOCK, BLOCK, true);
+      // The master drops only the member whose failure is reported first (P8).
+      image
+          .cluster
+          .network()
+          .stalls(
+              (from, to, kind) ->
+                  to.name().equals("storage2")
+                      ? new Stall(0, ImageCase.SECOND_NS / 20)
+                      : Stall.NONE);
+      assertThat(image.tryWrite(IMAGE, BLOCK, BLOCK, true)).isNotEqualTo(ErrorCode.OK);
       image.storage(3).kill(true);
       image.cluster.await("the daemon to end", 5, () -> !image.storage(1).host().isUp());
       image.storage(1).start();
       image.pass(25);
+      assertThat(image.read(IMAGE)).as("the read").isEqualTo(ErrorCode.OK);
       image.storage(3).start();
-      assertThat(image.read(IMAGE)).isEqualTo(ErrorCode.OK);
       assertThat(image.endsEqual()).isTrue();
     }
+  }
+
+  @Test
+  void sealOfADamagedRowThatWaitsForAWholeCopyIsCaught() {
+    assertThat(
+            Patch.of(OtherCopies.class, "replica.view().isReader()", "false")
+                .assertCaughtBy(() -> new RepairInPlaceTest().rowOutlivesTheSameThreeFaults()))
+        .contains("the read");
   }
 
   @Test

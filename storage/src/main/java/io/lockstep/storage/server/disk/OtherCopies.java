@@ -18,9 +18,14 @@ public final class OtherCopies implements DiskAgent.CopyFinder {
   /** Any thread may call this. {@code then} hears on the control agent whether a copy was found. */
   @Override
   public void find(Replica replica, long inode, Consumer<Boolean> then) {
+    // A member in step asks during a seal, for a damaged row (P35). A half repaired copy then
+    // counts,
+    // because settling can make it whole only after that seal.
+    boolean settling = replica.view().isReader();
     Request stat =
         Request.newBuilder()
-            .setStatObject(StatObject.newBuilder().setSet(replica.set).setInode(inode))
+            .setStatObject(
+                StatObject.newBuilder().setSet(replica.set).setInode(inode).setSettling(settling))
             .build();
     context.toControl(() -> askNext(replica, stat, replica.view().others().iterator(), then));
   }
@@ -43,7 +48,7 @@ public final class OtherCopies implements DiskAgent.CopyFinder {
         (reply, payload) -> {
           payload.release();
           context.toControl(
-              Replies.isOk(reply)
+              Replies.isOk(reply) && !reply.getObjectState().getMissing()
                   ? () -> then.accept(true)
                   : () -> askNext(replica, stat, members, then));
         });
