@@ -2,11 +2,13 @@ package io.lockstep.lockd.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.patch.Patch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -34,6 +36,14 @@ class LeaseScenarioTest {
     } else {
       assertThat(actual).isEqualTo(expected);
     }
+  }
+
+  @Test
+  void numberingTheSizeQueriesOfTwoTermsAlikeIsCaught() throws IOException {
+    String expected = Files.readString(SCENARIOS.resolve("attributes.txt"));
+
+    Patch.of(LeaseLedger.class, "term * QUERIES_PER_TERM + lastQuery", "lastQuery")
+        .assertCaughtBy(() -> assertThat(trace(expected)).isEqualTo(expected));
   }
 
   /** Returns the same commands and comments with the effects of this run. */
