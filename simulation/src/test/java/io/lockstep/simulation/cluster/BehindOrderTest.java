@@ -44,7 +44,8 @@ class BehindOrderTest extends BehindCase {
     start(BehindRules.PRODUCTION);
     pass(3);
     recallsArrive = false;
-    applications.on(second, () -> second.vfs().makeDirectory(ROOT, directory, name("x"), 0755));
+    new Applications(cluster)
+        .on(second, () -> second.vfs().makeDirectory(ROOT, directory, name("x"), 0755));
     pass(0.1);
     return outcome(
         first,

@@ -40,6 +40,8 @@ class ClearedLeasesTest {
       it.pass(1);
       it.first.start(file -> file.append("late").fsync());
       assertThat(it.first.await()).isNotEqualTo(ErrorCode.OK);
+      // The first refusal ends the call, while the other requests may be on their way.
+      it.pass(0.1);
       StatObject.Builder stat =
           StatObject.newBuilder()
               .setSet(it.cluster.masters().config().set())

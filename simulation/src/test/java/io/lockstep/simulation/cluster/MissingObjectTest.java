@@ -169,7 +169,7 @@ class MissingObjectTest {
             image.pass(0.1);
             return !image.state(2).getMissing() && !image.state(3).getMissing();
           });
-      image.cluster.storages().forEach(node -> node.kill(true));
+      image.cluster.storages().forEach(StorageNode::killLosingUnsynced);
       image.pass(4);
       image.refuse((host, request) -> request.hasHashObject());
       image.storage(2).start();
