@@ -30,23 +30,25 @@ class BlindHuntTest {
     assertThat(missed).hasSizeLessThanOrEqualTo(PastBug.values().length / 10);
   }
 
-  /** Those that many seeds find, so that a change of the seeds costs the gate little. */
+  /** The gate saves time by naming a fault that shows each bug, and a first seed. */
   @ParameterizedTest
   @CsvSource({
-    "SHARES_TOKEN, 1",
-    "COPY_GROWS_EARLY, 1",
-    "HEAL_EMPTIES_LOST_COPY, 1",
-    "WRITE_OUTLIVES_LEASE, 1",
-    "SOURCE_WITHOUT_CHECKSUMS, 1",
-    "TWO_SENDERS, 1",
-    "HEAL_FROM_RESTARTED_SOURCE, 1",
-    "NO_FENCE, 1",
-    "UNCHECKED_FIRST, 1"
+    "SHARES_TOKEN, STORM, 1",
+    "COPY_GROWS_EARLY, STORM, 1",
+    "HEAL_EMPTIES_LOST_COPY, SYNC_FAILURE, 1",
+    "WRITE_OUTLIVES_LEASE, STORM, 1",
+    "SOURCE_WITHOUT_CHECKSUMS, STORM, 1",
+    "TWO_SENDERS, STORM, 1",
+    "HEAL_FROM_RESTARTED_SOURCE, STORM, 1",
+    "NO_FENCE, AIMED, 1",
+    "UNCHECKED_FIRST, AIMED, 1"
   })
-  void watchesSeeABugBeforeAnyProgramDoes(PastBug bug, long first) {
-    Seeds storms = Seeds.of(Workload.BURSTS).and(recipe -> recipe.faults().contains(Fault.STORM));
+  void watchesSeeABugBeforeAnyProgramDoes(PastBug bug, Fault fault, long first) {
+    Seeds seeds =
+        Seeds.of(Workload.BURSTS)
+            .and(recipe -> recipe.features().isEmpty() && recipe.faults().contains(fault));
 
-    assertThat(isFound(bug, storms.from(first))).isTrue();
+    assertThat(isFound(bug, seeds.from(first))).isTrue();
   }
 
   private static boolean isFound(PastBug bug, Seeds seeds) {

@@ -224,6 +224,10 @@ public final class Variants {
     return this;
   }
 
+  public int firstLevel() {
+    return firstLevel;
+  }
+
   public long segmentBytes() {
     return segmentBytes;
   }

@@ -43,7 +43,7 @@ public final class AimedFaults implements SimNetwork.Stalls {
 
   private static final List<BodyCase> CHANGES =
       List.of(BodyCase.WRITE_OBJECT, BodyCase.TRUNCATE_OBJECT);
-  private static final Set<BodyCase> MAY_SYNC =
+  static final Set<BodyCase> MAY_SYNC =
       Set.of(BodyCase.WRITE_OBJECT, BodyCase.WRITE_OBJECTS, BodyCase.SYNC_OBJECTS);
   private static final List<BodyCase> OF_WORK =
       List.of(

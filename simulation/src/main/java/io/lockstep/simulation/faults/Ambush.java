@@ -23,6 +23,8 @@ final class Ambush implements SimNetwork.Stalls {
   private enum Plan {
     /** All members restart while a file with unsynced changes passes to another mount. */
     RESTART_AT_HANDOVER,
+    /** A truncation arrives, but no later write or sync does, until all members lose power. */
+    TRUNCATION_UNDONE,
     /** The masters restart while changes are on their way to the members. */
     CHANGES_OUTLAST_TERM,
     /** Members and masters are out of reach for longer than a lease lasts. */
@@ -75,6 +77,7 @@ final class Ambush implements SimNetwork.Stalls {
         new ArrayList<>(
             List.of(
                 Plan.RESTART_AT_HANDOVER,
+                Plan.TRUNCATION_UNDONE,
                 Plan.CHANGES_OUTLAST_TERM,
                 Plan.CHANGES_OUTLAST_LEASE,
                 Plan.RECALLS_IN_VAIN));
@@ -91,6 +94,7 @@ final class Ambush implements SimNetwork.Stalls {
     rush();
     switch (plan) {
       case RESTART_AT_HANDOVER -> faults.later(betweenNs(0.05, 0.5), this::restartAtHandover);
+      case TRUNCATION_UNDONE -> undoTruncation();
       case CHANGES_OUTLAST_TERM -> outlastTerm();
       case CHANGES_OUTLAST_LEASE -> faults.later(betweenNs(0.05, 0.5), this::outlastLease);
       case RECALLS_IN_VAIN -> deafenMounts();
@@ -117,6 +121,27 @@ final class Ambush implements SimNetwork.Stalls {
     long downNs = betweenNs(0.05, 1);
     faults.later(0, () -> victims.forEach(node -> blows.stop(node, downNs)));
     return Stall.NONE;
+  }
+
+  private void undoTruncation() {
+    rush();
+    at(
+        BodyCase.TRUNCATE_OBJECT,
+        (mount, member) -> {
+          pool.reaction().onAimedFault();
+          long heldNs = betweenNs(0.1, 1);
+          trigger =
+              (from, to, kind) ->
+                  AimedFaults.MAY_SYNC.contains(kind) ? new Stall(heldNs, 0) : Stall.NONE;
+          faults.later(heldNs, this::cutPower);
+          return Stall.NONE;
+        });
+  }
+
+  private void cutPower() {
+    trigger = SimNetwork.Stalls.NONE;
+    long downNs = betweenNs(0.05, 1);
+    victims.forEach(node -> blows.stop(node, downNs, /* power= */ true));
   }
 
   private void outlastTerm() {

@@ -1,6 +1,8 @@
 package io.lockstep.simulation.run;
 
+import io.lockstep.core.Check;
 import io.lockstep.core.Member;
+import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.Variants;
@@ -72,6 +74,8 @@ public final class Run {
   /** Starts the cluster, and runs all phases. */
   public void play(int rounds) {
     cluster.start(replicas);
+    int level = cluster.masters().catalogue(Catalogue::level);
+    Check.that(level == variants.firstLevel(), "the cluster has begun at level %d", level);
     parts.forEach(Part::prepare);
     for (int round = 0; round < rounds; round++) {
       parts.forEach(Part::disturb);

@@ -7,6 +7,7 @@ import java.util.Random;
 /** Chooses what a program does. Confined to its fiber. */
 final class Script {
   private static final int RUN_LENGTH = 20;
+  private static final long LINK_NS_MAX = 1_000_000_000;
 
   private final Program program;
   private final NameCalls names;
@@ -20,12 +21,13 @@ final class Script {
 
   void run() throws Outcome {
 
-    switch (chance.nextInt(16)) {
+    switch (chance.nextInt(17)) {
       case 0, 1, 2, 3, 4 -> new ContentCalls(program).edit(program.anyPlace());
       case 5, 6, 7 -> new ContentCalls(program).follow(program.anyPlace());
       case 8, 9 -> program.list(program.anyPlace().directory());
       case 10 -> unpack();
       case 11 -> new ContentCalls(program).changeByName(program.anyPlace());
+      case 12 -> linkForAWhile();
       default -> changeAny();
     }
   }
@@ -44,6 +46,31 @@ final class Script {
         case 4 -> names.chmod(chance.nextInt(4) == 0 ? place.directory() : node);
         default -> names.rename(place, node, program.anyPlace());
       }
+    }
+  }
+
+  /** Others may cache a file while it has names in two directories. Then it loses one of them. */
+  private void linkForAWhile() throws Outcome {
+    Place from = program.anyPlace();
+    Place to = program.anyPlace();
+    while (to.directory() == from.directory()) {
+      to = program.anyPlace();
+    }
+    clear(to);
+    program.hurry();
+    Node file = program.lookup(from);
+    if (file != null && !file.isDirectory) {
+      names.link(file, to);
+      program.mount.fibers().sleep(chance.nextLong(LINK_NS_MAX));
+      program.pause();
+      clear(to);
+    }
+  }
+
+  private void clear(Place place) throws Outcome {
+    Node node = program.lookup(place);
+    if (node != null) {
+      names.remove(place, node);
     }
   }
 

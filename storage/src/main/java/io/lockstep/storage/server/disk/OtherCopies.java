@@ -19,8 +19,7 @@ public final class OtherCopies implements DiskAgent.CopyFinder {
   @Override
   public void find(Replica replica, long inode, Consumer<Boolean> then) {
     // A member in step asks during a seal, for a damaged row (P35). A half repaired copy then
-    // counts,
-    // because settling can make it whole only after that seal.
+    // counts, because settling can make it whole only after that seal.
     boolean settling = replica.view().isReader();
     Request stat =
         Request.newBuilder()
