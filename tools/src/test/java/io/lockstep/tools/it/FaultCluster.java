@@ -14,8 +14,8 @@ import java.util.Optional;
 
 /**
  * Runs a cluster in a network of its own, on disks that can lose power, and causes faults in it.
- * The cluster has two mounts with the default options and two with {@code cache=loose}. Confined to
- * the thread that made it.
+ * The cluster has TLS, two mounts with the default options and two with {@code cache=loose}.
+ * Confined to the thread that made it.
  */
 final class FaultCluster implements AutoCloseable {
   static final int MASTERS = 3;
@@ -27,7 +27,7 @@ final class FaultCluster implements AutoCloseable {
 
   static final String VOLUME = "demo";
 
-  private static final List<String> DAEMONS =
+  static final List<String> DAEMONS =
       List.of(master(1), master(2), master(3), storage(1), storage(2), storage(3));
 
   /** A member that failed again and again has to wait up to a minute before it may return. */
@@ -81,6 +81,7 @@ final class FaultCluster implements AutoCloseable {
   }
 
   private void startAll(int mountCount) throws Exception {
+    cluster.useTls();
     for (int i = 1; i <= MASTERS; i++) {
       introduce(master(i));
     }

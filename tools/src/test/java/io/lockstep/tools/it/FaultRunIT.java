@@ -70,11 +70,19 @@ class FaultRunIT {
       assertThat(planted)
           .contains("planted reader", "planted owner", "planted session", "token 1.0")
           .contains("planted opener", "planted mixer");
+      tookTheUsersPath();
       // Last, so that a slow run still tells whether anything was lost.
       assertThat(run.longestStallMs())
           .as("the longest operation around a loss of the leader, in ms")
           .isLessThanOrEqualTo(LeaderLosses.STALL_MS_MAX);
     }
+  }
+
+  private void tookTheUsersPath() throws Exception {
+    for (String daemon : FaultCluster.DAEMONS) {
+      UsersPath.demandsTls(cluster, daemon);
+    }
+    UsersPath.hasUsedAllEventLoops(cluster);
   }
 
   private FaultPlan plan() {

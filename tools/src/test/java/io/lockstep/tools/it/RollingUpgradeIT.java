@@ -78,6 +78,7 @@ class RollingUpgradeIT extends ClusterCase {
     older = releaseLauncher(top, RELEASE);
     choose(older);
     cluster = TestCluster.empty(top, launcher, Map.of());
+    cluster.useTls();
     cluster.startMasters(3);
     for (String role : ClusterDirectory.STORAGES) {
       startProcess(role);

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.lockstep.core.ChildJvm;
 import io.lockstep.core.DurableFiles;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.tools.UserError;
@@ -12,6 +13,7 @@ import io.lockstep.tools.cli.Commands;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.MetricsPorts;
 import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.machine.FirstCertificate;
 import io.lockstep.tools.process.MountPoint;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.quickstart.Masters;
@@ -53,6 +55,9 @@ final class TestCluster implements AutoCloseable {
 
   /** The size of a small disk. A daemon keeps 64 MiB of it free. */
   private static final String SMALL_DISK = "160M";
+
+  /** Users have more than two cores. With TLS, a mount then has four event loops. */
+  private static final String CORES = "-XX:ActiveProcessorCount=4 ";
 
   private final Path top;
   private final ClusterDirectory directory;
@@ -126,7 +131,8 @@ final class TestCluster implements AutoCloseable {
       Stream.concat(
               Stream.of(MASTER, MOUNT, "mount-b"),
               IntStream.rangeClosed(1, storages).mapToObj(TestCluster::storage))
-          .forEach(role -> cluster.setEnvironment(role, Map.of("LOCKSTEP_JVM_OPTS", options)));
+          .forEach(
+              role -> cluster.setEnvironment(role, Map.of("LOCKSTEP_JVM_OPTS", CORES + options)));
     }
     new MetricsPorts(cluster.directory).keep(first);
     return start(cluster, storages, Set.of());
@@ -222,9 +228,13 @@ final class TestCluster implements AutoCloseable {
         "-Dslf4j.internal.verbosity=WARN");
   }
 
-  /** Makes every process run what Maven has just packaged, so that the launcher builds nothing. */
+  /**
+   * Makes every process run what Maven has just packaged, so that the launcher builds nothing, and
+   * count four cores.
+   */
   static Map<String, String> environment() {
-    return Map.of("LOCKSTEP_DIST", Product.DIRECTORY);
+    String options = CORES + System.getenv().getOrDefault("LOCKSTEP_JVM_OPTS", "");
+    return Map.of("LOCKSTEP_DIST", Product.DIRECTORY, "LOCKSTEP_JVM_OPTS", options);
   }
 
   /** The packaged product, put together once for all tests of this JVM. Immutable. */
@@ -267,6 +277,13 @@ final class TestCluster implements AutoCloseable {
   }
 
   // ---- processes
+
+  /**
+   * Makes all connections use TLS, as between machines. Call it before the first process starts.
+   */
+  void useTls() throws IOException, Outcome {
+    FirstCertificate.make(directory);
+  }
 
   /** From now on, the mount, storage daemon or only master of this role starts with the patch. */
   void plant(String role, Patch patch) throws IOException {
