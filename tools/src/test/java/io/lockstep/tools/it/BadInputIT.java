@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
-import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -28,12 +28,16 @@ import org.junit.jupiter.api.Test;
  * Tests that wrong input gets one clear line and exit code 1 or 2, and that nothing is started
  * half-way.
  */
-@SharedCluster
-@Order(SharedCluster.EARLY + 1) // It copies the directories of daemons, which are still small.
 @Tag("long")
 class BadInputIT extends ClusterCase {
   /** The position of the version in an identity file, after "LSTP" and the kind of the file. */
   private static final int IDENTITY_VERSION_AT = 8;
+
+  /** Some refusals need a cluster with a secret, and the shared one has TLS. */
+  @BeforeAll
+  static void startCluster() throws Exception {
+    start("bad-input", 3);
+  }
 
   private static Path newDirectory(String name) throws Exception {
     return Files.createTempDirectory(cluster.top(), name);
@@ -409,7 +413,7 @@ class BadInputIT extends ClusterCase {
     List<String> ports =
         TestCluster.shell("ss -H -ltnp")
             .lines()
-            .filter(line -> line.contains(process) && !line.contains(SharedCluster.METRICS.host()))
+            .filter(line -> line.contains(process))
             .map(line -> line.trim().split("\\s+", -1)[3].replaceFirst(".*:", ""))
             .toList();
     assertThat(ports).as("ports that the master listens on").containsExactly(address[1]);

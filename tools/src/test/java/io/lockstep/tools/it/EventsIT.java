@@ -20,7 +20,7 @@ class EventsIT extends ClusterCase {
     Path state = Files.createDirectory(cluster.top().resolve("follower"));
     cluster.createVolume("watched", 3);
     assertThat(cluster.ask("events", "--since=1min").out())
-        .containsPattern("info +\\S+@\\S+: create volume watched: replicas 3");
+        .containsPattern("info +\\[test] \\S+@\\S+: create volume watched: replicas 3");
     assertThat(cluster.ask("events", "--run=true").exitCode()).isEqualTo(2);
 
     Path got = Files.createFile(state.resolve("got"));

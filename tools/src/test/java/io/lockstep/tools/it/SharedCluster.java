@@ -11,10 +11,10 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * Marks a {@link ClusterCase} that shares its cluster with other classes: three storage daemons, a
- * volume, and the mounts of {@link ClusterCase#mounted}. Such a class uses file names of its own,
- * leaves all these processes running, and ends its other mounts. These classes run last, so that no
- * other cluster runs beside theirs.
+ * Marks a {@link ClusterCase} that shares its cluster with other classes: TLS, three storage
+ * daemons, a volume, and the mounts of {@link ClusterCase#mounted}. Such a class uses file names of
+ * its own, leaves all these processes running, and ends its other mounts. These classes run last,
+ * so that no other cluster runs beside theirs.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)

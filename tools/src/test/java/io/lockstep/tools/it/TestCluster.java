@@ -126,6 +126,7 @@ final class TestCluster implements AutoCloseable {
    */
   static TestCluster startShared(int storages, String first) throws Exception {
     TestCluster cluster = empty("shared");
+    cluster.useTls();
     String options = System.getenv("LOCKSTEP_SHARED_JVM_OPTS");
     if (options != null) {
       Stream.concat(
