@@ -35,7 +35,11 @@ class RecoveryTest {
   @Test
   void healCostsWhatWasMissed() {
     assertCheap(
-        image -> image.storage(3).kill(true),
+        image -> {
+          // Otherwise the power cut may bring back the first mark of the image, and its intent.
+          image.write(SMALL, 0, BLOCK, true);
+          image.storage(3).killLosingUnsynced();
+        },
         image -> {
           image.pass(3);
           image.storage(3).start();
