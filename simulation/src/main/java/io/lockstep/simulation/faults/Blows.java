@@ -143,8 +143,8 @@ public final class Blows {
 
   /** Only a restart ends the failure of a daemon's last copy. */
   void failSyncs(StorageNode node, long lastsNs) {
-    time.note(node.host().name(), "its next syncs will fail");
-    node.disk().failSyncs(1 + random.nextInt(3));
+    time.note(node.host().name(), "its next syncs of objects will fail");
+    node.disk().failObjectSyncs(1 + random.nextInt(3));
     endAfter(
         beyond(lastsNs),
         () -> {

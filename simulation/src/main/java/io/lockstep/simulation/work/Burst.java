@@ -27,6 +27,9 @@ final class Burst {
   /** A step that takes longer has waited for a recovery. */
   private static final long SLOW_NS = 300_000_000;
 
+  /** A mount sends the bytes of a new file within this time. */
+  private static final long SEND_NS = 120_000_000;
+
   /** What a burst knows about the rest of the cluster. */
   interface Surroundings {
     /** Is completed when the next aimed fault begins. */
@@ -88,6 +91,10 @@ final class Burst {
       endsInFault = wasCalm && fault.isDone() && app.chance.nextInt(3) > 0;
       if (endsInFault) {
         return false;
+      }
+      if (model.changes() == 1 && app.chance.nextInt(3) == 0) {
+        // The first write arrives unsynced, so the object is a file. Most others are rows (P35).
+        app.sleep(SEND_NS);
       }
       if (app.chance.nextInt(4) > 0) {
         file.sync();
