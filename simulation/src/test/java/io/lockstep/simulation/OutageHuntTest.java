@@ -1,6 +1,5 @@
 package io.lockstep.simulation;
 
-
 import io.lockstep.core.patch.Patch;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

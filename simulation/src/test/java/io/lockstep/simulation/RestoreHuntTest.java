@@ -1,6 +1,5 @@
 package io.lockstep.simulation;
 
-
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.catalogue.RestoreQuorum;

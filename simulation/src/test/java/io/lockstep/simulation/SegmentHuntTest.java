@@ -1,6 +1,5 @@
 package io.lockstep.simulation;
 
-
 import io.lockstep.simulation.cluster.SegmentMutant;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
