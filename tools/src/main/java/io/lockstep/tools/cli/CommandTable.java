@@ -22,7 +22,7 @@ final class CommandTable {
               "Get started",
               new Entry("quickstart", QuickstartCommand.class),
               new Entry("help", HelpCommand.class),
-              new Entry("completion", Main.Completion.class)),
+              new Entry("completion", CompletionCommand.class)),
           group(
               "Use volumes",
               new Entry("volume", VolumeCommand.class),

@@ -18,7 +18,6 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IExecutionExceptionHandler;
@@ -177,21 +176,5 @@ public final class Main implements Callable<Integer> {
     command.getErr().println("lockstep: " + Words.oneLine(message));
     command.getErr().flush();
     return exitCode;
-  }
-
-  @Command(
-      name = "completion",
-      mixinStandardHelpOptions = true,
-      description = "Prints a script that completes commands in bash and zsh.",
-      footer = {"", "Example: source <(lockstep completion)"})
-  static final class Completion implements Callable<Integer> {
-    @Spec private CommandSpec spec;
-
-    @Override
-    public Integer call() {
-      spec.commandLine().getOut().println(AutoComplete.bash("lockstep", spec.root().commandLine()));
-      spec.commandLine().getOut().flush();
-      return 0;
-    }
   }
 }
