@@ -49,6 +49,8 @@ final class Heartbeats {
       return;
     }
     UUID id = Convert.uuid(said.getDaemon());
+    // A daemon that is refused, such as an old copy, sends no heartbeats (P32).
+    lead.lasting.sessions().onHeard(context.nowNs());
     lead.callBacks.onRegister(
         id,
         said.getAddress(),

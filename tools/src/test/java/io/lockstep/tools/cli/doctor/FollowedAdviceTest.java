@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
@@ -126,6 +127,27 @@ class FollowedAdviceTest {
             () ->
                 new FollowedAdviceTest()
                     .adviceLeadsToHealth(true, Fate.OFF, Fate.LOST, Fate.REBOOTED));
+  }
+
+  /** Only an old copy is left, and {@code accept-old} needs the end of the dead mount's session. */
+  @Test
+  void leaderThatDoesNotHearARefusedDaemonIsCaught() {
+    Patch deaf =
+        Patch.of(
+            "io.lockstep.metadata.server.Heartbeats",
+            "lead.lasting.sessions().onHeard(context.nowNs()); lead.callBacks.onRegister(",
+            "lead.callBacks.onRegister(");
+
+    String failure =
+        deaf.assertCaughtBy(
+            () ->
+                assertDoesNotThrow(
+                    () ->
+                        new FollowedAdviceTest()
+                            .adviceLeadsToHealth(
+                                false, Fate.DISK_ROLLED_BACK, Fate.DISK_LOST, Fate.LOST)));
+
+    assertThat(failure).contains("first unmount");
   }
 
   private static boolean survives(Fate fate) {
