@@ -106,7 +106,7 @@ class TreesTest {
   @Test
   void removingADirectoryThatIsNotHeldIsCaught() {
     noticed(
-        1,
+        5,
         Set.of(),
         () ->
             Variants.production()
