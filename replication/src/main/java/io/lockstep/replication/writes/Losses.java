@@ -6,6 +6,8 @@ import io.lockstep.replication.session.Counters;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Counts how often accepted writes of one file were lost, for its descriptors to report. Guarded by
@@ -19,6 +21,8 @@ public final class Losses {
    * @param code the error of the last one
    */
   public record Loss(long count, ErrorCode code) {}
+
+  private static final Logger LOG = LoggerFactory.getLogger(Losses.class);
 
   private final Counters counters;
   private final WriteBuffer buffer;
@@ -57,7 +61,11 @@ public final class Losses {
     ErrorCode told = transport ? ErrorCode.IO_ERROR : code;
     if (!deleted) {
       counters.add(Counters.Phase.LOSSES);
-      loss.updateAndGet(before -> new Loss(before.count + 1, told));
+      Loss now = loss.updateAndGet(before -> new Loss(before.count + 1, told));
+      // Only the first: on a full disk, a program may lose each of its writes.
+      if (now.count == 1) {
+        LOG.warn("unsynced writes to inode {} may be lost: {}", buffer.inode(), told);
+      }
     }
     buffer.leaveSizeToMembers();
     attributesListener.accept(buffer.inode());
