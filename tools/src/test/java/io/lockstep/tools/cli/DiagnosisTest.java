@@ -372,7 +372,7 @@ class DiagnosisTest {
             Diagnosis.operations(
                 "/m", rows, ListLeasesReply.getDefaultInstance(), DiagnosisTest::file))
         .extracting(Finding::why)
-        .containsExactly("the storage daemons or lockd have not answered");
+        .containsExactly("the storage daemons or the leading master have not answered");
   }
 
   @Test

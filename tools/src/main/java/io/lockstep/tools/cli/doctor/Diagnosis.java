@@ -433,7 +433,7 @@ public final class Diagnosis {
         .map(holder -> "it waits for the lease of that file, which " + holder + " has")
         .orElse(
             row.getPhase().equals("content")
-                ? "the storage daemons or lockd have not answered"
+                ? "the storage daemons or the leading master have not answered"
                 : "another operation on the same file has not ended");
   }
 }

@@ -14,12 +14,13 @@ final class ProcessOptions {
   @Option(
       names = "--log-file",
       paramLabel = "FILE",
-      description = "log to this file, and rotate it (default: stderr)")
+      description = "log to this file, and rotate it (default in the foreground: stderr)")
   private Path logFile;
 
   @Option(
       names = "--stop-with-stdin",
-      description = "stop when stdin is closed, unless a newline was read from it first")
+      description =
+          "in the foreground, stop when stdin is closed, unless a newline was read from it first")
   private boolean stopWithStdin;
 
   /** The file to write when the process is ready; null = none. */
