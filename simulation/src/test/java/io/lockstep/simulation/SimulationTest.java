@@ -161,7 +161,8 @@ class SimulationTest {
   /** Another JVM has other identity hashes, another order in hash sets, and other threads. */
   @Test
   void theSameSeedGivesTheSameTraceInAnotherJvm() throws Exception {
-    List<String> command = ChildJvm.command(Simulate.class, "-Xmx400m");
+    String draws = "-Dsimulation.draws=" + Integer.getInteger("simulation.draws", 0);
+    List<String> command = ChildJvm.command(Simulate.class, "-Xmx400m", draws);
     command.addAll(
         List.of(
             "--seed", "310", "--seeds", "1", "--operations", String.valueOf(SHORTENED_OPERATIONS)));
