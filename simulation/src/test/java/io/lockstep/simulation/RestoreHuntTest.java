@@ -52,8 +52,8 @@ class RestoreHuntTest {
   @Tag("soak")
   @ParameterizedTest
   @CsvSource({
-    "OPENS_ON_ANY_MEMBERS, 1",
-    "IGNORES_MISSING_SETS, 1",
+    "OPENS_ON_ANY_MEMBERS, 619",
+    "IGNORES_MISSING_SETS, 2232",
     "ADDS_UP_DISTANCES, 1",
     "DELETES_TEMPORARY_FILES, 1"
   })

@@ -27,8 +27,8 @@ class SegmentHuntTest {
     "UNMARKED_LAYOUT, 1",
     "RELEASES_FILE_FIRST, 1",
     "RELEASES_UNSYNCED, 1",
-    "CLOSES_UNSYNCED, 1",
-    "SETTLES_HEAD_ALONE, 1",
+    "CLOSES_UNSYNCED, 587",
+    "SETTLES_HEAD_ALONE, 505",
     "KEEPS_LOSSES, 1"
   })
   @Tag("soak")

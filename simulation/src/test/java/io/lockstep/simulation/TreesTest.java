@@ -33,7 +33,8 @@ class TreesTest {
   void nothingIsViolatedUnderFaults() {
     int changes = 0;
     int faults = 0;
-    for (int seed = 1; seed <= SEEDS; seed++) {
+    // A short seed may end before its faults begin.
+    for (int seed = 1; seed <= SEEDS || (faults <= SEEDS && seed <= SEEDS_MAX); seed++) {
       Simulation simulation =
           new Simulation(seed, OPERATIONS, Variants.production(), Fault.usual()).withTrees();
       Simulation.Result result =
