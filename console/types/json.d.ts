@@ -61,9 +61,10 @@ interface Summary {
   state: string;
   replicas: number;
   redundancy: { condition: Condition; inStep: number };
-  bytes: number;
+  liveBytes: number;
+  takenBytes: number | null;
   quotaBytes: number;
-  files: number;
+  liveFiles: number;
   filesMax: number;
   mounts: number;
   backups: BackupView[];

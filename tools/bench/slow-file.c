@@ -1,5 +1,6 @@
-// slow-file FILE MIB MICROSECONDS: mounts a file in memory over FILE. Each read and each fsync of it is answered that much later.
+// slow-file FILE MIB MICROSECONDS [CONTROL]: mounts a file in memory over FILE. Each read and each fsync of it is answered that much later.
 // One thread serves any number of them at once. The process ends when the file is unmounted and closed. See slow-disk.
+// Through the file CONTROL, a test cuts the power and makes sectors unreadable. See Drive.java.
 #define _GNU_SOURCE
 #define FUSE_USE_VERSION 35
 #include <errno.h>
@@ -11,11 +12,19 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <time.h>
+#include <unistd.h>
 
-enum { WAITING_MAX = 1024, SECOND_NS = 1000000000 };
+enum { WAITING_MAX = 1024, SECOND_NS = 1000000000, SECTOR_BYTES = 4096, DAMAGED_MAX = 1024 };
+enum { SOUND, WRONG, UNREADABLE };
 
 static char *bytes;
 static int64_t size_bytes, delay_ns;
+
+// The layout of CONTROL. A sector is damaged until it is written whole.
+static volatile struct {
+  int64_t off, try_ms, last_single_read, damaged_count;
+  struct { int64_t offset, state, reads; } damaged[DAMAGED_MAX];
+} no_faults, *control = &no_faults;
 
 // A ring. All answers have the same delay, so the oldest is due first.
 static struct answer {
@@ -47,6 +56,28 @@ static int64_t send_due_answers(void) {
   return SECOND_NS;
 }
 
+// Counts the reads of damaged sectors. Like a hard disk, the file serves nothing else while it tries an unreadable one.
+static int try_read(off_t offset, off_t end) {
+  if (end - offset == SECTOR_BYTES) control->last_single_read = offset;
+  for (int i = 0; i < control->damaged_count; i++) {
+    int64_t sector = control->damaged[i].offset, state = control->damaged[i].state;
+    if (state == SOUND || end <= sector || sector + SECTOR_BYTES <= offset) continue;
+    control->damaged[i].reads++;
+    if (state == UNREADABLE) {
+      usleep(control->try_ms * 1000);
+      return 0;
+    }
+  }
+  return 1;
+}
+
+static void mend_sectors(off_t offset, off_t end) {
+  for (int i = 0; i < control->damaged_count; i++) {
+    int64_t sector = control->damaged[i].offset;
+    if (offset <= sector && sector + SECTOR_BYTES <= end) control->damaged[i].state = SOUND;
+  }
+}
+
 static void on_init(void *unused, struct fuse_conn_info *connection) {
   connection->max_background = connection->congestion_threshold = WAITING_MAX;
 }
@@ -63,21 +94,24 @@ static void on_open(fuse_req_t request, fuse_ino_t inode, struct fuse_file_info 
 
 static void on_read(fuse_req_t request, fuse_ino_t inode, size_t length, off_t offset, struct fuse_file_info *file) {
   if (offset + length > size_bytes) fuse_reply_err(request, EINVAL);
+  else if (control->off || !try_read(offset, offset + length)) fuse_reply_err(request, EIO);
   else answer_later(request, offset, length);
 }
 
 static void on_write(fuse_req_t request, fuse_ino_t inode, const char *from, size_t length, off_t offset,
                      struct fuse_file_info *file) {
-  if (offset + length > size_bytes) {
-    fuse_reply_err(request, ENOSPC);
+  if (control->off || offset + length > size_bytes) {
+    fuse_reply_err(request, control->off ? EIO : ENOSPC);
     return;
   }
+  mend_sectors(offset, offset + length);
   memcpy(bytes + offset, from, length);
   fuse_reply_write(request, length);
 }
 
 static void on_fsync(fuse_req_t request, fuse_ino_t inode, int only_data, struct fuse_file_info *file) {
-  answer_later(request, 0, 0);
+  if (control->off) fuse_reply_err(request, EIO);
+  else answer_later(request, 0, 0);
 }
 
 static void serve(struct fuse_session *session) {
@@ -95,8 +129,8 @@ static void serve(struct fuse_session *session) {
 }
 
 int main(int count, char **words) {
-  if (count != 4) {
-    fputs("usage: slow-file FILE MIB MICROSECONDS\n", stderr);
+  if (count != 4 && count != 5) {
+    fputs("usage: slow-file FILE MIB MICROSECONDS [CONTROL]\n", stderr);
     return 2;
   }
   size_bytes = atoll(words[2]) << 20;
@@ -104,6 +138,11 @@ int main(int count, char **words) {
   bytes = mmap(NULL, size_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   if (bytes == MAP_FAILED) {
     perror("slow-file: no memory for the file");
+    return 1;
+  }
+  if (count == 5) control = mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, open(words[4], O_RDWR), 0);
+  if (control == MAP_FAILED) {
+    perror("slow-file: cannot map the control file");
     return 1;
   }
   madvise(bytes, size_bytes, MADV_HUGEPAGE);

@@ -12,7 +12,7 @@ label_for_storage() { kubectl label node "$@" lockstep.io/storage=true; }
 # deploy CHARTS TAG [OPTION...]
 deploy() {
   helm upgrade --install lockstep "$1/lockstep" -n lockstep --create-namespace --set "global.image=localhost/lockstep:$2" \
-    --set=lockstep-csi.{sidecars.{provisioner,resizer}=,node.maxVolumes=4} --wait --timeout=12m "${@:3}" >/dev/null
+    --set=lockstep-csi.{sidecars.{provisioner,resizer}=,node.maxVolumes=4} --wait --timeout=12m ${disks:+"--set=bindDiskParents=true,disks={$disks}"} "${@:3}" >/dev/null
 }
 
 # drain NODE [SECONDS]
@@ -121,6 +121,29 @@ scenario_drain() {
   done
 }
 
+# As Karpenter does it: never while the pod has its annotation.
+evict_guard() {
+  kubectl -n lockstep get pod "lockstep-guard-$1" -o json | jq -e '.metadata.annotations["karpenter.sh/do-not-disrupt"] == null' &&
+    kubectl create --raw "/api/v1/namespaces/lockstep/pods/lockstep-guard-$1/eviction" -f - \
+      <<<"{\"apiVersion\": \"policy/v1\", \"kind\": \"Eviction\", \"metadata\": {\"name\": \"lockstep-guard-$1\"}}"
+}
+waits_for() { turn waiting | grep "^$1: $2 "; }
+
+scenario_taint() {
+  local nodes
+  mapfile -t nodes < <(running_nodes)
+  kubectl taint node "${nodes[0]}" karpenter.sh/disrupted:NoSchedule
+  within 200 "the guard of ${nodes[0]} is evicted" evict_guard "${nodes[0]}"
+  kubectl taint node "${nodes[1]}" ToBeDeletedByClusterAutoscaler=1:NoSchedule
+  within 60 "${nodes[1]} waits" waits_for "${nodes[1]}" "${nodes[0]}"
+  ! evict_guard "${nodes[1]}" || die "two tainted nodes were let go"
+  kubectl taint node "${nodes[1]}" ToBeDeletedByClusterAutoscaler-
+  kubectl delete pods -l app=writer --field-selector "spec.nodeName=${nodes[0]}"
+  stop_node "${nodes[0]}"
+  start_node "${nodes[0]}"
+  kubectl taint node "${nodes[0]}" karpenter.sh/disrupted-
+}
+
 # A fifth node stores nothing. Its mount outlives all the masters that it knew at first, and so must that mount's successor.
 scenario_replace() {
   local node successor pool mount worker=node99
@@ -189,6 +212,24 @@ scenario_restore() {
   start_writers
 }
 
+pod_on() { machine_pods "select(.spec.nodeName == \"$1\").metadata.name"; }
+ports_are() { [[ $(on_node "$1" ss -Hltn | grep -oP ':\K1424\d' | sort | xargs) == "$2" ]]; }
+
+scenario_disk() {
+  local node old
+  node=$(turn masters | sed 's/[_,].*//')
+  old=$(admin cluster status --output json | jq -er --arg node "$node" '.daemons[] | select(.machine | split("_")[0] == $node).daemon')
+  in_machine "$(pod_on "$node")" 'lockstep storage add /var/lib/disks/b'
+  # A FUSE mount without a process fails each stat, like an XFS that has shut down.
+  on_node "$node" sh -c 'LIBMOUNT_FORCE_MOUNT2=always mount -i -t fuse -o fd=9,rootmode=40000,user_id=0,group_id=0 dead /var/lib/disks/a 9<>/dev/fuse'
+  kubectl -n lockstep delete pod "$(pod_on "$node")"
+  within 200 "the master and the sound disk of $node start" ports_are "$node" '14240 14242'
+  on_node "$node" sh -c 'umount -icl /var/lib/disks/a && mkdir /var/lib/new && mount --bind /var/lib/new /var/lib/disks/a'
+  in_machine "$(pod_on "$node")" "lockstep storage add /var/lib/disks/a && lockstep storage remove --gone $old"
+  on_node "$node" test -d /var/lib/new/lockstep || die "the pod does not see the new disk"
+  kubectl -n lockstep wait --for=condition=Ready --timeout=5m "pod/$(pod_on "$node")"
+}
+
 play() {
   local began=$EPOCHSECONDS watcher=
   step "scenario $1"
@@ -203,7 +244,8 @@ play() {
 
 # four_nodes SCENARIO...
 four_nodes() {
-  local scenario
+  local scenario disks=
+  [[ $* != *disk ]] || disks=/var/lib/disks/a
   if [[ $1 == upgrade ]]; then install_on_four "$KUBERNETES_WORK/release/tools/package/kubernetes/charts" release; else install_on_four "$charts" new; fi
   for scenario; do play "$scenario"; done
   # The last look is through new mounts, which have cached nothing.

@@ -159,6 +159,7 @@ run_node() {
   local address=$subnet.$2.1
   isolate
   mount --make-rshared /
+  mkdir -p /var/lib/disks/{a,b}
   hostname "$1"
   make_bridge "$2"
   within 60 "$1 has its cable" ip link set eth0 master br0 up

@@ -54,7 +54,7 @@ need_test_tools() {
   need "has setfacl" acl; need "has socat" socat; need has_setcap libcap2-bin; need has_libfaketime libfaketime
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.
   need has_iptables iptables; need has_tc iproute2; need has_mkfs_xfs xfsprogs; need has_gcc gcc; need has_libc_headers libc6-dev
-  need has_mkfs_btrfs btrfs-progs
+  need has_mkfs_btrfs btrfs-progs; need "test -d /usr/include/fuse3" libfuse3-dev
 }
 
 # Puts SeaweedFS on the path, as an S3 server for the tests of backups. Debian has no package of it.

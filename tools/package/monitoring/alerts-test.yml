@@ -44,6 +44,19 @@ tests:
             exp_annotations: {summary: "The master does not hear oak"}
   - interval: 1m
     input_series:
+      - {series: 'lockstep_storage_slow{storage="oak"}', values: 0x10 1x30}
+      - {series: 'lockstep_storage_slow{storage="elm"}', values: 0x40}
+      - {series: 'lockstep_storage_flush_seconds{storage="oak"}', values: 0.5x40}
+      - {series: 'lockstep_storage_flush_seconds{storage="elm"}', values: 0.002x40}
+    alert_rule_test:
+      - {alertname: LockstepDiskSlow, eval_time: 11m}
+      - alertname: LockstepDiskSlow
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, storage: oak}
+            exp_annotations: {summary: "The disk of oak takes 500ms for a flush, and the others take 2ms"}
+  - interval: 1m
+    input_series:
       - {series: 'lockstep_replicas{volume="v",set="1"}', values: 3x40}
       - {series: 'lockstep_replicas_in_step{volume="v",set="1"}', values: 3x10 2x30}
     alert_rule_test:

@@ -22,6 +22,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "The master does not hear {{ $labels.storage }}"}
+      - alert: LockstepDiskSlow
+        expr: max by (storage) (lockstep_storage_flush_seconds and lockstep_storage_slow == 1)
+        for: 10s
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The disk of {{ $labels.storage }} takes {{ $value | humanizeDuration }} for a flush
+            {{- range query "quantile(0.5, lockstep_storage_flush_seconds > 0 and lockstep_storage_slow == 0)" -}}
+            , and the others take {{ .Value | humanizeDuration }}{{ end }}
       - alert: LockstepVolumeDegraded
         expr: count by (volume) (lockstep_replicas_in_step < lockstep_replicas)
         for: 5m

@@ -38,6 +38,11 @@ def holder_memory(made):
     return pods(made)[1]["containers"][0]["resources"]["requests"]["memory"]
 
 
+def storage_pods(*values):
+    made = render(*values, chart=CHART.with_name("lockstep"), token=())
+    return [made[f"DaemonSet/{name}"]["spec"]["template"]["spec"] for name in ("lockstep", "lockstep-steward")]
+
+
 class ChartTest(unittest.TestCase):
     def test_only_the_controller_has_the_full_token(self):
         for values, full in ([], "lockstep-csi-token"), (["tokenSecret=mine"], "mine"):
@@ -49,6 +54,28 @@ class ChartTest(unittest.TestCase):
         self.assertIn("'--disk=/a:ssd', '--disk=/b',", str(render("disks={/a,/b}", "diskClasses./a=ssd", chart=chart, token=())))
         with self.assertRaisesRegex(ValueError, "expected one of disks"):
             render("disks={/a}", "diskClasses./c=ssd", chart=chart, token=())
+
+    def test_pods_get_the_parents_of_disks_where_they_can(self):
+        own, follows = ("/var/lib/lockstep", "None"), "HostToContainer"
+        for values, wanted in (
+            ([], [own]),
+            (["disks={/mnt/a,/mnt/b/,/srv/x/c}", "metadataBackups.dir=/mnt/"], [own, ("/mnt", follows), ("/srv/x", follows)]),
+            (["disks={/a,/var/lib/b,/usr/lib/c}"], [own, ("/a", "None"), ("/var/lib/b", "None"), ("/usr/lib/c", "None")]),
+            (["disks={/var/lib/lockstep/a}"], [("/var/lib/lockstep", follows)]),
+            (["disks={/mnt/a}", "bindDiskParents=null"], [own, ("/mnt/a", "None")]),
+        ):
+            for pod in storage_pods("bindDiskParents=true", *values):
+                mounts = pod["containers"][0]["volumeMounts"]
+                self.assertCountEqual([(each["mountPath"], each.get("mountPropagation")) for each in mounts], wanted)
+                volumes = [(each["name"], each["hostPath"]["path"]) for each in pod["volumes"]]
+                self.assertCountEqual([(each["name"], each["mountPath"]) for each in mounts], volumes)
+
+    def test_machine_requests_memory_for_its_disks_and_a_master(self):
+        for value, wanted in ("memoryPerDaemonMiB=null", "1152Mi"), ("disks={/a,/b,/c}", "2176Mi"), ("memoryPerDaemonMiB=1000", "2128Mi"):
+            machine = storage_pods(value, "jvmOptions=-Xmx1g", "metadataBackups.dir=/nfs")[0]["containers"][0]
+            self.assertEqual(machine["resources"]["requests"]["memory"], wanted)
+            self.assertIn({"name": "LOCKSTEP_JVM_OPTS", "value": "-Xmx1g"}, machine["env"])
+            self.assertIn({"name": "backups", "mountPath": "/nfs"}, machine["volumeMounts"])
 
     def test_pods_are_admitted_under_quotas_and_selinux(self):
         made = render()

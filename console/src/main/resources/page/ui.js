@@ -24,6 +24,7 @@ const TONES = {
   moving: "busy",
   draining: "busy",
   drained: "warn",
+  slow: "warn",
   starting: "busy",
   "out of step": "warn",
 };

@@ -3,7 +3,7 @@
 import { changeButton, commandButton } from "./dialog.js";
 import { plots } from "./plots.js";
 import { badge, el, empty, link, section, table, tile } from "./ui.js";
-import { condition, usage } from "./volumes.js";
+import { condition, taken, usage } from "./volumes.js";
 import { ago, bytes, command, count, number, schedule } from "./words.js";
 
 /** @param {Frame<VolumePage>} frame */
@@ -13,8 +13,9 @@ export function volume(frame) {
     el(".heading", el(".line", el("h1", summary.name), condition(summary)), actions(frame, summary.name)),
     el(
       "dl.tiles",
-      tile("Space", usage(summary.bytes, summary.quotaBytes, bytes)),
-      tile("Files", usage(summary.files, summary.filesMax, number)),
+      tile("Space", usage(summary.liveBytes, summary.quotaBytes, bytes)),
+      tile("Taken with snapshots", [taken(summary), el("span.muted", " per replica")]),
+      tile("Files", usage(summary.liveFiles, summary.filesMax, number)),
       tile("Replicas in step", [summary.redundancy.inStep, el("span.muted", ` of ${summary.replicas}`)]),
       tile("Writes need", count(frame.page.minReplicas, "replica")),
       frame.page.diskClass && tile("Class of disks", frame.page.diskClass),

@@ -45,6 +45,9 @@ export const usage = (used, limit, format) => [
 ];
 
 /** @param {Summary} row */
+export const taken = (row) => (row.takenBytes === null ? el("span.muted", "unknown") : bytes(row.takenBytes));
+
+/** @param {Summary} row */
 const rank = (row) => Object.keys(CONDITIONS).indexOf(row.redundancy.condition);
 
 /**
@@ -61,15 +64,16 @@ function lastBackup(frame, all) {
 /** @param {Frame<VolumesPage>} frame */
 export function volumes(frame) {
   const rows = [...frame.page.volumes].sort((a, b) => rank(a) - rank(b));
-  const size = rows.reduce((sum, row) => sum + row.bytes, 0);
+  const size = rows.reduce((sum, row) => sum + row.liveBytes, 0);
   const list = table(
     { noun: "volumes", rows, text: (row) => row.name },
     {
       Volume: (row) => volumeLink(row.name),
       State: condition,
       Replicas: (row) => `${row.redundancy.inStep} of ${row.replicas}`,
-      Space: (row) => usage(row.bytes, row.quotaBytes, bytes),
-      Files: (row) => usage(row.files, row.filesMax, number),
+      Space: (row) => usage(row.liveBytes, row.quotaBytes, bytes),
+      Taken: taken,
+      Files: (row) => usage(row.liveFiles, row.filesMax, number),
       Mounts: (row) => row.mounts,
       Backup: (row) => lastBackup(frame, row.backups),
     },

@@ -16,8 +16,16 @@ tolerations: []
 dir: /var/lib/lockstep
 # Where disks are mounted, the same on each node. Only a node that joins takes them; later ones need `lockstep storage add`.
 disks: []
+# Recommended with `disks`. Pods get the parent directory of each, such as /mnt for /mnt/a, so that they start beside a dead disk, and see
+# a new one. The parent must be on a shared mount, and the disk must be no symbolic link. Parents such as / or /var/lib are never given.
+bindDiskParents: false
 # The classes of some of those disks, such as {/mnt/a: ssd}. Later changes need `lockstep storage set`.
 diskClasses: {}
+
+# A machine's pod requests this much for each disk, and for a master.
+memoryPerDaemonMiB: 512
+# For its Java processes, such as "-Xmx1g -XX:MaxNewSize=128m". Raise memoryPerDaemonMiB with the heap.
+jvmOptions: ""
 
 # Each storage node saves the metadata every so many hours, and keeps the newest backups. With `keep: 0`, it makes none.
 metadataBackups:

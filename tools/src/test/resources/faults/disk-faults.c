@@ -27,6 +27,7 @@ struct control {
   volatile uint64_t hits;  /* how often the rule took effect */
   char prefix[1024];       /* of the path of the file */
   char part[256];          /* that the path contains behind it */
+  uint32_t delay_ms;       /* how long such a sync takes */
 };
 
 static struct control *control;
@@ -88,6 +89,11 @@ ssize_t pread64(int fd, void *to, size_t size, off64_t at) {
   FAIL_OR(READ, real(fd, to, size, at));
 }
 
+ssize_t preadv2(int fd, const struct iovec *to, int count, off_t at, int flags) {
+  REAL(ssize_t, preadv2, int, const struct iovec *, int, off_t, int);
+  FAIL_OR(READ, real(fd, to, count, at, flags));
+}
+
 ssize_t write(int fd, const void *from, size_t size) {
   REAL(ssize_t, write, int, const void *, size_t);
   FAIL_OR(WRITE, real(fd, from, size));
@@ -109,6 +115,7 @@ ssize_t pwrite64(int fd, const void *from, size_t size, off64_t at) {
 }
 
 static int sync_result(void) {
+  usleep(control->delay_ms * 1000);
   if (control->error == 0) {
     return 0;
   }

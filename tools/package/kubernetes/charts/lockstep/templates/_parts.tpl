@@ -21,11 +21,39 @@ tolerations: {{ append (.Values.tolerations | default list) (dict "operator" "Ex
 {{- end }}
 {{- end }}
 
+{{/*
+The node's directories that the pods get, each with its mountPropagation. The kubelet starts no pod if one of them is on a dead disk.
+With bindDiskParents, a pod gets the parent of a disk, where it also sees later mounts, unless that is a directory of the system.
+*/}}
+{{- define "lockstep.paths" -}}
+{{- $system := "^/(home|root|tmp|var|var/lib|(bin|dev|etc|lib|lib64|proc|run|sbin|sys|usr|var/run)(/.*)?)?$" }}
+{{- $paths := dict (clean .Values.dir) "None" }}
+{{- range .Values.disks }}
+{{- $parent := dir (clean .) }}
+{{- if and $.Values.bindDiskParents (not (regexMatch $system $parent)) }}
+{{- $_ := set $paths $parent "HostToContainer" }}
+{{- else if not (hasKey $paths (clean .)) }}
+{{- $_ := set $paths (clean .) "None" }}
+{{- end }}
+{{- end }}
+{{- toJson $paths }}
+{{- end }}
+
+{{/* Takes the root, and whether the mounts are read-only. */}}
+{{- define "lockstep.volumeMounts" -}}
+{{- range $path, $propagation := include "lockstep.paths" (first .) | fromJson }}
+- name: {{ eq $path (clean (first $).Values.dir) | ternary "machine" (print "disks-" (sha1sum $path)) }}
+  mountPath: {{ quote $path }}
+  mountPropagation: {{ $propagation }}
+  readOnly: {{ last $ }}
+{{- end }}
+{{- end }}
+
 {{- define "lockstep.volumes" -}}
 - name: machine
   hostPath: {path: {{ quote .Values.dir }}, type: DirectoryOrCreate}
-{{- range $index, $path := .Values.disks }}
-- name: disk-{{ $index }}
+{{- range $path, $_ := omit (include "lockstep.paths" . | fromJson) (clean .Values.dir) }}
+- name: disks-{{ sha1sum $path }}
   hostPath: {path: {{ quote $path }}, type: Directory}
 {{- end }}
 {{- end }}

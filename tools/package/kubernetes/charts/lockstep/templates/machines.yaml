@@ -1,5 +1,7 @@
 {{- include "lockstep.checkMachines" . }}
 {{- $backups := .Values.metadataBackups | default dict }}
+{{- $backupMount := $backups.dir | default "" }}
+{{- if hasKey (include "lockstep.paths" . | fromJson) (clean $backupMount) }}{{ $backupMount = "" }}{{ end }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -20,7 +22,7 @@ spec:
       terminationGracePeriodSeconds: 120
       volumes:
         {{- include "lockstep.volumes" . | nindent 8 }}
-        {{- with $backups.dir }}
+        {{- with $backupMount }}
         - name: backups
           hostPath: {path: {{ quote . }}, type: Directory}
         {{- end }}
@@ -45,12 +47,12 @@ spec:
             - {name: MACHINE_DIR, value: {{ print .Values.dir "/machine" | quote }}}
             - {name: CLUSTER_SECRET, value: lockstep-cluster}
             - {name: DRIVER_SECRET, value: {{ index .Values "lockstep-csi" "tokenSecret" | quote }}}
-          volumeMounts:
-            - {name: machine, mountPath: {{ quote .Values.dir }}}
-            {{- range $index, $path := .Values.disks }}
-            - {name: disk-{{ $index }}, mountPath: {{ quote $path }}}
+            {{- with .Values.jvmOptions }}
+            - {name: LOCKSTEP_JVM_OPTS, value: {{ quote . }}}
             {{- end }}
-            {{- with $backups.dir }}
+          volumeMounts:
+            {{- include "lockstep.volumeMounts" (list . false) | trim | nindent 12 }}
+            {{- with $backupMount }}
             - {name: backups, mountPath: {{ quote . }}}
             {{- end }}
           readinessProbe:
@@ -58,4 +60,6 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 10
           resources:
-            requests: {cpu: 250m, memory: 750Mi}
+            {{- /* Any node may get a master. The process that starts the daemons needs the 128 MiB. */}}
+            {{- $daemons := .Values.disks | default list | len | max 1 | add1 }}
+            requests: {cpu: 250m, memory: {{ mul $daemons (.Values.memoryPerDaemonMiB | default 512) | add 128 }}Mi}

@@ -26,10 +26,7 @@ spec:
             - {name: MACHINE_DIR, value: {{ print .Values.dir "/machine" | quote }}}
           # For the machine's certificate, and the addresses of the masters that its disks have heard of.
           volumeMounts:
-            - {name: machine, mountPath: {{ quote .Values.dir }}, readOnly: true}
-            {{- range $index, $path := .Values.disks }}
-            - {name: disk-{{ $index }}, mountPath: {{ quote $path }}, readOnly: true}
-            {{- end }}
+            {{- include "lockstep.volumeMounts" (list . true) | trim | nindent 12 }}
           resources:
             requests: {cpu: 10m, memory: 150Mi}
 ---

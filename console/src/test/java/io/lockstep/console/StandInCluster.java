@@ -105,7 +105,10 @@ final class StandInCluster {
           .setReplicas(3)
           .setMinReplicas(2)
           .setInodes(i * 7_919)
-          .setBytes(i << 30);
+          .setBytes(i << 30)
+          .setChargedFiles(i * 7_919)
+          .setChargedBytes(i << 30)
+          .setTakenBytes(i << 31);
     }
     for (int number = 1; number <= SETS; number++) {
       SetConfigMessage.Builder set =

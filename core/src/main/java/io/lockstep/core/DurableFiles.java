@@ -1,7 +1,10 @@
 package io.lockstep.core;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -40,6 +43,28 @@ public final class DurableFiles {
     Files.write(temporary, content);
     sync(temporary);
     move(temporary, file);
+  }
+
+  /**
+   * Reads a small file whose content can be had elsewhere. It is empty if the file is missing, or
+   * if the disk cannot read it.
+   */
+  public static byte[] readOrEmpty(Path file) throws IOException {
+    try {
+      return Files.readAllBytes(file);
+    } catch (NoSuchFileException e) {
+      return new byte[0];
+    } catch (FileSystemException e) {
+      // It cannot be opened, which says nothing about its content.
+      throw e;
+    } catch (IOException e) {
+      return new byte[0];
+    }
+  }
+
+  /** The same as text. Bytes that are not UTF-8 are replaced. */
+  public static String textOrEmpty(Path file) throws IOException {
+    return new String(readOrEmpty(file), UTF_8);
   }
 
   /** Moves within one filesystem. */

@@ -8,6 +8,9 @@ public final class Limits {
   /** How much of an object a member copies to another object in one request. */
   public static final long COPY_RANGE_BYTES = 64L << 20;
 
+  /** Objects up to this size are copied for snapshots many in one request. */
+  public static final int SMALL_COPY_BYTES = 256 << 10;
+
   private Limits() {}
 
   /** Bytes of one name in a directory, as on Linux. */
@@ -54,6 +57,9 @@ public final class Limits {
 
   /** Protobuf header of one frame. */
   public static final int HEADER_BYTES_MAX = 1 << 20;
+
+  /** A storage daemon reports so many of its latest test writes. */
+  public static final int FLUSH_SAMPLES = 6;
 
   /** Unit of checksums, of heal and of compare. */
   public static final int BLOCK_BYTES = 4096;

@@ -14,6 +14,8 @@ import io.lockstep.simulation.faults.Operator;
 import io.lockstep.simulation.faults.Operator.Chore;
 import io.lockstep.simulation.faults.OrderlyStops;
 import io.lockstep.simulation.faults.ReplicaChurn;
+import io.lockstep.simulation.faults.RottingDisk;
+import io.lockstep.simulation.faults.SlowHeals;
 import io.lockstep.simulation.invariants.CallCheck;
 import io.lockstep.simulation.invariants.DelegationWatch;
 import io.lockstep.simulation.invariants.InvariantWatch;
@@ -23,6 +25,8 @@ import io.lockstep.simulation.large.LargeFiles;
 import io.lockstep.simulation.outage.OutageRounds;
 import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
+import io.lockstep.simulation.sick.SickMachine;
+import io.lockstep.simulation.work.AgedFile;
 import io.lockstep.simulation.work.ApplicationPool;
 import io.lockstep.simulation.work.BurstWork;
 import io.lockstep.simulation.work.ImageWork;
@@ -46,6 +50,7 @@ final class Assembly {
   private final SnapshotWatch snapshots;
   private final FaultRounds faults;
   private final Operator operator;
+  private final AgedFile aged;
 
   private Assembly(Recipe recipe, Run run) {
     this.recipe = recipe;
@@ -53,6 +58,7 @@ final class Assembly {
     this.pool = new ApplicationPool(run, recipe.load());
     this.snapshots = new SnapshotWatch(run, pool);
     this.faults = new FaultRounds(run, pool, recipe.faults());
+    this.aged = new AgedFile(run, pool);
     this.operator = new Operator(run);
   }
 
@@ -60,6 +66,7 @@ final class Assembly {
    * @param variants those of production, or with a planted bug; the run takes them over
    */
   static Run build(Recipe recipe, Variants variants) {
+    recipe.scale(variants);
     recipe.configure(variants);
     Recipe.Shape shape = recipe.shape();
     Cluster cluster =
@@ -84,7 +91,9 @@ final class Assembly {
     addIf(has(Workload.IMAGES), () -> new ImageWork.Board(pool));
     addIf(
         has(Workload.WATCHED_FILES), () -> new WatchedWork.Board(run, pool, has(Feature.HEALTHY)));
+    addIf(has(Workload.AGED_FILE), () -> aged);
     addIf(has(Workload.OUTAGES), () -> new OutageRounds(run));
+    addIf(has(Workload.SICK_MACHINE), () -> new SickMachine(run));
     addIf(has(Feature.SNAPSHOTS), () -> new SnapshotWork.Board(run, pool, snapshots));
   }
 
@@ -101,6 +110,10 @@ final class Assembly {
   }
 
   private void addFaults() {
+    // It calms first, because others then wait for heals.
+    addIf(
+        has(Feature.SNAPSHOTS) && run.chance().oneIn("heals are slow", 2),
+        () -> new SlowHeals(run));
     addIf(has(Feature.DISK_ROLLBACKS), () -> new DiskRollbacks(run));
     addIf(has(Feature.MASTER_ROLLBACKS), () -> new MasterRollbacks(run));
     addIf(changesReplicas(), () -> new ReplicaChurn(run));
@@ -113,6 +126,7 @@ final class Assembly {
         has(Feature.ORDERLY_STOPS),
         () -> new OrderlyStops(run, pool, faults, OrderlyStops.Mode.AMONG_FAULTS));
     addIf(run.variants().hasMoves(), () -> new DiskChurn(run));
+    addIf(has(Workload.AGED_FILE), () -> new RottingDisk(run, aged));
     addIf(has(Feature.CLASSES), () -> new ClassChurn(run));
   }
 
@@ -121,7 +135,7 @@ final class Assembly {
     add(new DelegationWatch(run));
     add(snapshots);
     add(new CallCheck(run, pool));
-    add(new ReplicaCheck(run, recipe.faults().contains(Fault.BIT_FLIP)));
+    add(new ReplicaCheck(run, recipe.faults().contains(Fault.BIT_FLIP) || has(Workload.AGED_FILE)));
     addIf(
         run.variants().hasMoves() || changesReplicas() || has(Feature.DRAINS),
         () -> new MoveWatch(run));

@@ -21,6 +21,7 @@ import static io.lockstep.simulation.Feature.RESTORE;
 import static io.lockstep.simulation.Feature.REVERT;
 import static io.lockstep.simulation.Feature.ROT;
 import static io.lockstep.simulation.Feature.SCRUBS;
+import static io.lockstep.simulation.Feature.SEGMENTS;
 import static io.lockstep.simulation.Feature.SEGMENT_SIZES;
 import static io.lockstep.simulation.Feature.SETS;
 import static io.lockstep.simulation.Feature.SHORT_DEADLINES;
@@ -28,6 +29,7 @@ import static io.lockstep.simulation.Feature.SNAPSHOTS;
 import static io.lockstep.simulation.Feature.THIRD_LEVEL;
 import static io.lockstep.simulation.Feature.THREE_MASTERS;
 import static io.lockstep.simulation.Feature.UPGRADE;
+import static io.lockstep.simulation.Workload.AGED_FILE;
 import static io.lockstep.simulation.Workload.BURSTS;
 import static io.lockstep.simulation.Workload.IMAGES;
 import static io.lockstep.simulation.Workload.LARGE_FILES;
@@ -35,6 +37,7 @@ import static io.lockstep.simulation.Workload.OLD_LOGS;
 import static io.lockstep.simulation.Workload.OUTAGES;
 import static io.lockstep.simulation.Workload.RESTORES;
 import static io.lockstep.simulation.Workload.SHARED_FILES;
+import static io.lockstep.simulation.Workload.SICK_MACHINE;
 import static io.lockstep.simulation.Workload.TREES;
 import static io.lockstep.simulation.Workload.WATCHED_FILES;
 
@@ -63,7 +66,7 @@ final class Exclusions {
 
   /** Their checkers know each cause for which a call may fail or wait. */
   private static final Set<Enum<?>> STRICT =
-      Set.of(HEALTHY, ONLY_ORDERLY_STOPS, OUTAGES, LARGE_FILES);
+      Set.of(HEALTHY, ONLY_ORDERLY_STOPS, OUTAGES, LARGE_FILES, SICK_MACHINE);
 
   private static final Set<Workload> DRILLED = Set.of(RESTORES, OLD_LOGS);
 
@@ -78,6 +81,10 @@ final class Exclusions {
               Set.of(SNAPSHOTS, SETS),
               "their applications allow for errors"),
           new Row(Set.of(ONLY_ORDERLY_STOPS), Set.of(OTHER_TIMERS), "short timeouts end sessions"),
+          new Row(
+              Set.of(SICK_MACHINE),
+              Set.of(CALL_TIMEOUTS, OTHER_TIMERS, SEGMENTS, SETS, SNAPSHOTS),
+              "its bound holds for the shipped times and sizes, and for its own programs"),
           new Row(Set.of(LARGE_FILES), Set.of(SNAPSHOTS), "the workload makes its own"),
           new Row(Set.of(WATCHED_FILES), COMMANDS, "the model of caches knows no commands"),
           new Row(Set.of(WATCHED_FILES), DRILLS, "the watcher would judge a reverted volume"),
@@ -88,9 +95,13 @@ final class Exclusions {
           new Row(allBut(WATCHED_FILES), Set.of(HEALTHY), "only the watcher gets stricter by it"),
           new Row(allBut(LARGE_FILES), Set.of(THIRD_LEVEL), "UPGRADE has the earlier levels"),
           new Row(
-              allBut(BURSTS, SHARED_FILES, IMAGES),
+              allBut(BURSTS, SHARED_FILES, IMAGES, AGED_FILE),
               Set.of(ORDERLY_STOPS, ONLY_ORDERLY_STOPS),
               "these stops are aimed at unsynced writes to open files"),
+          new Row(
+              Set.of(AGED_FILE),
+              Set.of(MOVES, DISK_ROLLBACKS, REPLICA_COUNTS, UPGRADE),
+              "its promise needs two sound disks, and the highest level"),
           new Row(Set.of(TREES), Set.of(NAMES_SYNC), "the workload is about writing behind"),
           new Row(Set.of(MOVES), Set.of(REPLICA_COUNTS), "moves change the number themselves"),
           new Row(

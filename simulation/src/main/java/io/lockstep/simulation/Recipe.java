@@ -69,6 +69,16 @@ record Recipe(
     return has(Feature.THIRD_LEVEL) ? FeatureLevel.THIRD : FeatureLevel.HIGHEST;
   }
 
+  /** The files of a run are so small that each seed chooses what counts as small or scattered. */
+  void scale(Variants variants) {
+    if (copiesSmallObjects()) {
+      variants.withCopiedBlocks(2);
+    }
+    if (chance().stream("compaction").nextBoolean()) {
+      variants.withEagerCompaction();
+    }
+  }
+
   /** Changes the settings and sizes that the features name. */
   void configure(Variants variants) {
     for (Feature feature : features) {
@@ -89,6 +99,11 @@ record Recipe(
         default -> {}
       }
     }
+  }
+
+  /** In the other seeds, some member shares even the smallest object. */
+  boolean copiesSmallObjects() {
+    return chance().stream("copies").nextBoolean();
   }
 
   /** With shorter times than in production, lockd would dismiss a mount before it gives way. */

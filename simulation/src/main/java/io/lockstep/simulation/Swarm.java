@@ -19,9 +19,14 @@ final class Swarm {
   /** Where a workload wants a feature more often than others do: in one of so many seeds. */
   private static final Map<Workload, Map<Feature, Integer>> FAVOURED =
       Map.of(
-          Workload.LARGE_FILES, Map.of(Feature.SEGMENTS, 1, Feature.SETS, 5),
-          Workload.RESTORES, Map.of(Feature.SEGMENTS, 2, Feature.SETS, 2),
-          Workload.OLD_LOGS, Map.of(Feature.THREE_MASTERS, 2));
+          Workload.LARGE_FILES,
+          Map.of(Feature.SEGMENTS, 1, Feature.SETS, 5),
+          Workload.RESTORES,
+          Map.of(Feature.SEGMENTS, 2, Feature.SETS, 2),
+          Workload.OLD_LOGS,
+          Map.of(Feature.THREE_MASTERS, 2),
+          Workload.SICK_MACHINE,
+          Map.of(Feature.THREE_MASTERS, 1));
 
   private final Chance chance;
   private final Workload workload;
@@ -72,13 +77,22 @@ final class Swarm {
     }
     return switch (workload) {
       // These bring their own faults, which need a cluster that is mostly healthy.
-      case OUTAGES, RESTORES, OLD_LOGS -> Set.of();
+      case OUTAGES, RESTORES, OLD_LOGS, SICK_MACHINE -> Set.of();
       case LARGE_FILES -> chance.some(Set.of(Fault.SLOW_LINKS, Fault.DUPLICATION), 6);
       // Slow links let answers and recalls overtake each other, while hardly any change is lost.
       case WATCHED_FILES ->
           chance.oneIn("only slow links", 6) ? Set.of(Fault.SLOW_LINKS) : anyFaults();
+      case AGED_FILE -> withCrashes(anyFaults());
       default -> anyFaults();
     };
+  }
+
+  /** Damage does harm when a crash voids the checksums. */
+  private Set<Fault> withCrashes(EnumSet<Fault> faults) {
+    if (!faults.contains(Fault.STORM)) {
+      faults.add(Fault.BLACKOUT);
+    }
+    return faults;
   }
 
   private EnumSet<Fault> anyFaults() {
@@ -124,6 +138,8 @@ final class Swarm {
         switch (workload) {
           case LARGE_FILES, RESTORES -> List.of(1, 1, 2, 2, 3);
           case OUTAGES, OLD_LOGS -> List.of(1, 2, 3);
+          case AGED_FILE -> List.of(3, 3, 3, 4);
+          case SICK_MACHINE -> List.of(3);
           default -> List.of(1, 2, 2, 3, 3, 3, 3, 3, 4, 5);
         };
     return Math.max(has(Feature.ROT) ? 2 : 1, chance.pick("replicas", counts));
@@ -134,14 +150,18 @@ final class Swarm {
       return has(Feature.CLASSES) ? 3 : 2;
     }
     int least = has(Feature.DRAINS) || has(Feature.REPLICA_COUNTS) ? 1 : 0;
-    boolean usesMore = has(Feature.SETS) || has(Feature.ROT) || workload == Workload.RESTORES;
+    boolean usesMore =
+        has(Feature.SETS)
+            || has(Feature.ROT)
+            || workload == Workload.RESTORES
+            || workload == Workload.SICK_MACHINE;
     return usesMore ? chance.between("spare daemons", least, 2) : least;
   }
 
   private int operations() {
     return switch (workload) {
       // These start their own programs.
-      case LARGE_FILES, OUTAGES, RESTORES, OLD_LOGS -> 0;
+      case LARGE_FILES, OUTAGES, RESTORES, OLD_LOGS, SICK_MACHINE -> 0;
       case SHARED_FILES -> chance.between("operations", 30, 300);
       case WATCHED_FILES -> chance.between("operations", 50, 150);
       default -> chance.between("operations", 30, 120);
@@ -154,7 +174,7 @@ final class Swarm {
       return 1;
     }
     return switch (workload) {
-      case OUTAGES, RESTORES, OLD_LOGS -> 1;
+      case OUTAGES, RESTORES, OLD_LOGS, SICK_MACHINE -> 1;
       case LARGE_FILES -> 6;
       case WATCHED_FILES -> stormy ? 2 : 1;
       default ->

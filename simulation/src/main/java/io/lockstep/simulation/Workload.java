@@ -16,6 +16,8 @@ enum Workload {
   SCANS(5),
   /** Small writes are scattered over large files (I13). */
   IMAGES(5),
+  /** One disk damages the old blocks of a file, while its other blocks are written (P37). */
+  AGED_FILE(8),
   /** A few files change in every way, and all caches are judged after each event. */
   WATCHED_FILES(10),
   /** Files of several segments change hands, and faults aim at each step (P26). */
@@ -25,7 +27,9 @@ enum Workload {
   /** Programs work while backups of the metadata are restored (P31). */
   RESTORES(4),
   /** Masters start from old copies of their directories (P30). */
-  OLD_LOGS(3);
+  OLD_LOGS(3),
+  /** One machine has a slow disk or a bad link, and the others must go on (P8). */
+  SICK_MACHINE(0);
 
   /** Its share of the seeds of a hunt, in relation to the others. */
   private final int weight;
@@ -35,6 +39,10 @@ enum Workload {
   }
 
   static Workload draw(Chance chance) {
+    // A draw of its own: a new weight would change the workload of every seed.
+    if (chance.oneIn("sick machine", 25)) {
+      return SICK_MACHINE;
+    }
     return chance.pick(
         "workload",
         Stream.of(values())

@@ -53,6 +53,19 @@ class HuntTest {
   }
 
   @Test
+  void rottingDiskFindsAMissingVote() {
+    Seeds.of(Workload.AGED_FILE)
+        .from(1058)
+        .atMost(500)
+        .showing("P37")
+        .assertFind(
+            Patch.of(
+                "io.lockstep.storage.server.repair.RunningVotes",
+                "view.others().isEmpty()",
+                "true"));
+  }
+
+  @Test
   @Tag("soak")
   void drillFindsAReductionWithoutAScrub() {
     Seeds.with(Feature.ROT)

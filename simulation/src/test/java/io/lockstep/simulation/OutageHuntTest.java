@@ -12,10 +12,24 @@ class OutageHuntTest {
   void ignoringTheWriterTokenIsFound() {
     assertFound(
         Patch.of(
-            "io.lockstep.replication.leases.Suspension",
+            "io.lockstep.replication.suspension.Suspension",
             "isChanged(offered.getAttributes()) ||",
             ""),
         1);
+  }
+
+  @Test
+  @Tag("soak")
+  void removingASeenNameIsFound() {
+    Seeds.of(Workload.OUTAGES)
+        .from(76)
+        .atMost(SEEDS_MAX)
+        .showing("which another mount had seen")
+        .assertFind(
+            Patch.of(
+                "io.lockstep.metadata.catalogue.SeenNames",
+                "absent && coversReaders(state)",
+                "false"));
   }
 
   @Test
@@ -59,6 +73,12 @@ class OutageHuntTest {
             "nowNs - heardNs > lifeNs / 3",
             "false"),
         1);
+  }
+
+  @Test
+  @Tag("soak")
+  void productPassesTheFirstSeeds() {
+    Seeds.of(Workload.OUTAGES).assertPass(40);
   }
 
   private static void assertFound(Patch mutant, long first) {

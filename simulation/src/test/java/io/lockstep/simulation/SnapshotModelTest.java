@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.patch.Patch;
 import org.junit.jupiter.api.Test;
 
@@ -17,5 +18,11 @@ class SnapshotModelTest {
         .from(1)
         .showing("P16|before its write began")
         .assertFind(mutant);
+  }
+
+  @Test
+  void huntCopiesSmallObjectsInOneCall() {
+    Seeds seeds = Seeds.with(Feature.SNAPSHOTS, Feature.CLONES).and(Recipe::copiesSmallObjects);
+    seeds.assertReach(RareBranch.SMALL_COPIES_MADE);
   }
 }

@@ -70,6 +70,7 @@ class LincheckTest {
           "replication.writes.OwnershipEnds",
           "storage.server.objects.BatchReply",
           "storage.store.BufferPool",
+          "storage.store.LinkedLayers",
           "storage.store.Loans",
           "storage.store.DiskSpace",
           "tools.health.DiskVerdict",

@@ -41,6 +41,7 @@ class ArchitectureTest {
           "io.lockstep.wire.posix",
           "io.lockstep.replication.eagerlock",
           "io.lockstep.replication.transaction",
+          "io.lockstep.replication.suspension",
           "io.lockstep.storage.marks",
           "io.lockstep.storage.registry",
           "io.lockstep.storage.heal",
@@ -59,6 +60,7 @@ class ArchitectureTest {
       List.of(
           "eagerlock",
           "transaction",
+          "suspension",
           "session",
           "members",
           "pages",

@@ -116,10 +116,10 @@ class BehavioursTest {
       }
     }
     List<String> expected = new ArrayList<>();
-    for (int i = 1; i <= 15; i++) {
+    for (int i = 1; i <= 16; i++) {
       expected.add("I" + i);
     }
-    for (int i = 1; i <= 35; i++) {
+    for (int i = 1; i <= 41; i++) {
       expected.add("P" + i);
     }
     assertThat(rules).containsExactlyElementsOf(expected);

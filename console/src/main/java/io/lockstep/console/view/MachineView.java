@@ -23,7 +23,8 @@ import java.util.stream.Collectors;
 public record MachineView(
     String name, String zone, List<MasterView> masters, List<DiskView> disks) {
   /**
-   * @param state that of its process unless it runs; else the worst of its replicas, or draining
+   * @param state that of its process unless it runs; else the worst of its replicas, draining or
+   *     slow
    * @param draining an operator has ordered it, whatever the state
    */
   public record DiskView(DaemonView daemon, int replicas, String state, boolean draining) {
@@ -61,6 +62,11 @@ public record MachineView(
             .filter(DaemonRow::getRetiring)
             .map(DaemonRow::getName)
             .collect(Collectors.toSet());
+    Set<String> slow =
+        status.getDaemonsList().stream()
+            .filter(DaemonRow::hasSlow)
+            .map(DaemonRow::getName)
+            .collect(Collectors.toSet());
     Map<String, MachineView> machines = new TreeMap<>();
     Map<String, String> byHost = new HashMap<>();
     for (DaemonView daemon : cluster.daemons()) {
@@ -68,7 +74,8 @@ public record MachineView(
       byHost.putIfAbsent(host(daemon.address()), name);
       List<String> own = states.getOrDefault(daemon.name(), List.of());
       boolean draining = ordered.contains(daemon.name());
-      String idle = draining && own.isEmpty() ? "drained" : "clean";
+      String working = slow.contains(daemon.name()) ? "slow" : "clean";
+      String idle = draining && own.isEmpty() ? "drained" : working;
       String state =
           daemon.state() != ProcessState.RUNNING
               ? daemon.state().toString()

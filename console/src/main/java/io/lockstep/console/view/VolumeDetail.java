@@ -10,6 +10,7 @@ import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One volume. Immutable.
@@ -21,7 +22,11 @@ public record VolumeDetail(
   /** So soon after the creation of a volume, its daemons have scrubbed their empty replicas. */
   private static final long NEW_MS = 60_000;
 
-  /** Its line in the list. Limits are 0 if there are none. */
+  /**
+   * Its line in the list. Limits are 0 if there are none.
+   *
+   * @param takenBytes by one replica, with all snapshots; null = not measured yet
+   */
   public record Summary(
       String name,
       String state,
@@ -32,7 +37,38 @@ public record VolumeDetail(
       long files,
       long filesMax,
       int mounts,
-      List<BackupViews.BackupView> backups) {}
+      List<BackupViews.BackupView> backups,
+      long liveBytes,
+      long liveFiles,
+      @Nullable Long takenBytes) {
+    /** For a volume that has only live files, and has not been measured. */
+    public Summary(
+        String name,
+        String state,
+        int replicas,
+        Redundancy redundancy,
+        long bytes,
+        long quotaBytes,
+        long files,
+        long filesMax,
+        int mounts,
+        List<BackupViews.BackupView> backups) {
+      this(
+          name,
+          state,
+          replicas,
+          redundancy,
+          bytes,
+          quotaBytes,
+          files,
+          filesMax,
+          mounts,
+          backups,
+          bytes,
+          files,
+          null);
+    }
+  }
 
   /** Its replicas that are on one disk and in one state. */
   public record Share(String disk, String state, int replicas) {}
@@ -65,7 +101,10 @@ public record VolumeDetail(
             limits.getFilesMax() == 0 ? row.getInodes() : row.getChargedFiles(),
             limits.getFilesMax(),
             mounts.size(),
-            row.getBackupsList().stream().map(BackupViews.BackupView::of).toList());
+            row.getBackupsList().stream().map(BackupViews.BackupView::of).toList(),
+            row.getChargedBytes(),
+            row.getChargedFiles(),
+            row.hasTakenBytes() ? row.getTakenBytes() : null);
 
     return new VolumeDetail(
         summary, row.getSetsCount(), scrubbedMs(row, scrubs), List.copyOf(shares.values()), mounts);

@@ -43,12 +43,15 @@ import org.slf4j.LoggerFactory;
 public final class NodeService implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NodeService.class);
   private static final long UPKEEP_S = 60;
+  private static final long FREE_KILLED_S = 10;
 
   private final CsiCommand.Node node;
   private final Staging staging;
   private final Turns turns = new Turns();
+
+  /** A thread for each task, since the upkeep may wait for a killed mount. */
   private final ScheduledExecutorService upkeep =
-      Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "csi-upkeep"));
+      Executors.newScheduledThreadPool(2, task -> new Thread(task, "csi-upkeep"));
 
   public NodeService(CsiCommand.Node node, ClusterLogin login) throws IOException {
     this.node = node;
@@ -57,6 +60,7 @@ public final class NodeService implements AutoCloseable {
 
   public RpcService start() {
     upkeep.scheduleWithFixedDelay(this::keepUp, 0, UPKEEP_S, TimeUnit.SECONDS);
+    upkeep.scheduleWithFixedDelay(this::freeKilled, 0, FREE_KILLED_S, TimeUnit.SECONDS);
     return new RpcService(Csi.getDescriptor().findServiceByName("Node"))
         .answer(NodeGetCapabilitiesRequest.getDefaultInstance(), capabilities())
         .answer(
@@ -152,6 +156,14 @@ public final class NodeService implements AutoCloseable {
       throws StatusException, IOException {
     required("volume_id", request.getVolumeId());
     return MountStatistics.of(path("volume_path", request.getVolumePath()));
+  }
+
+  private void freeKilled() {
+    try {
+      staging.freeKilled();
+    } catch (IOException e) {
+      LOG.warn("a killed mount cannot be freed: {}", IoReason.withFile(e));
+    }
   }
 
   private void keepUp() {

@@ -12,6 +12,7 @@ import io.lockstep.csi.claim.MountAccess;
 import io.lockstep.csi.claim.VolumeHandle;
 import io.lockstep.csi.cluster.ClusterLogin;
 import io.lockstep.csi.rpc.Patience;
+import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
@@ -78,6 +79,20 @@ final class Staging {
     return all;
   }
 
+  /**
+   * Frees the pods that hang in a killed mount of this driver. Needs no turn, because the call that
+   * has the turn may hang there, too.
+   */
+  void freeKilled() throws IOException {
+    KilledMount.free(point -> Files.exists(stages.resolve(ClaimNames.digest(point))));
+  }
+
+  /** Without its files, a killed mount would no longer count as this driver's. */
+  private void forget(StageFiles files) throws IOException {
+    freeKilled();
+    files.delete();
+  }
+
   /** Mounts the volume unless it is mounted there. Replaces a dead mount. */
   Stage ensure(String handle, Path point, MountAccess access)
       throws StatusException, Outcome, UserError, IOException {
@@ -104,7 +119,7 @@ final class Staging {
     } catch (Outcome | UserError e) {
       // After a plain refusal, the kubelet does not unstage.
       if (MountTable.read().on(point).isEmpty()) {
-        files.delete();
+        forget(files);
       }
       throw e;
     }
@@ -156,7 +171,7 @@ final class Staging {
       }
     }
     awaitEnd(handle, point);
-    files.delete();
+    forget(files);
   }
 
   private List<ReadyFile> processesOf(Path point) throws IOException {
@@ -211,7 +226,7 @@ final class Staging {
     if (stage == null || MountTable.read().ofLockstepOn(point).isEmpty()) {
       // The node has restarted, or a call was cut off. The next call begins anew.
       if (processesOf(point).isEmpty()) {
-        files.delete();
+        forget(files);
       }
       return false;
     }

@@ -532,6 +532,24 @@ class CsiIT extends ClusterCase {
   }
 
   @Test
+  void podIsFreedUnaskedWhenItsMountIsKilledWithItsKeeper() throws Exception {
+    String handle = create(claim("killed", SIZE));
+    Staged staged = Staged.at("killed", handle, MANY);
+    Staged other = Staged.at("survivor", handle, MANY);
+    driver.once("NodeStageVolume", staged.request(""));
+    try (StuckMount stuck = new StuckMount(cluster, onlyMount().process(), staged.point())) {
+      driver.once("NodeStageVolume", other.request(""));
+      stuck.kill(other.point(), "storage");
+      stuck.killHelpers();
+      stuck.assertFreed();
+      stuck.awaitWriter();
+    }
+    staged.remove();
+    other.remove();
+    driver.twice("DeleteVolume", id(handle));
+  }
+
+  @Test
   void unpublishingDeletesNoFile() throws Exception {
     Path file = Files.createFile(Files.createDirectory(place("unmounted")).resolve("file"));
     assertThat(

@@ -1,9 +1,14 @@
 package io.lockstep.fs.behind;
 
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Walk;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * The batches that were not done at one moment. Tells whether a question may overtake them (P18).
@@ -52,6 +57,35 @@ public final class Backlog {
   public boolean outdates(Reply answer) {
     return rules.repeatsOutdatedLookup()
         && answer.getWalk().getFoundList().stream().anyMatch(found -> changes(found.getInode()));
+  }
+
+  /**
+   * Internal. Fails a call that has waited behind these batches, if the master would have skipped
+   * it as one of them (P32).
+   *
+   * @param removes whether the call would take the name from a file
+   */
+  public void checkNotSkipped(long directory, ByteString name, boolean removes) throws Outcome {
+    failIfSkipped(
+        change ->
+            change.getRemoveEntry().getParent() == directory
+                && change.getRemoveEntry().getName().equals(name));
+    if (removes) {
+      checkNoneDropped();
+    }
+  }
+
+  /** Internal. Fails a waiting call that destroys data, of which a dropped file may be the copy. */
+  public void checkNoneDropped() throws Outcome {
+    failIfSkipped(ApplyChanges.Change::hasCreateInode);
+  }
+
+  private void failIfSkipped(Predicate<ApplyChanges.Change> needed) throws Outcome {
+    for (Batch batch : batches) {
+      if (batch.skipped.stream().anyMatch(needed)) {
+        throw new Outcome(ErrorCode.IO_ERROR, "an earlier change was skipped");
+      }
+    }
   }
 
   private boolean changes(long inode) {

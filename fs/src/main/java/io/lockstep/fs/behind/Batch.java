@@ -7,10 +7,13 @@ import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Changes that travel in one message and one entry of the log. A batch is done when the master has
@@ -21,6 +24,7 @@ final class Batch {
   /** An entry of a directory. */
   record Name(long directory, ByteString name) {}
 
+  private static final Logger LOG = LoggerFactory.getLogger(Batch.class);
   private static final int CHANGES_MAX = 256;
   private static final int BYTES_MAX = 256 << 10;
 
@@ -46,6 +50,9 @@ final class Batch {
   /** One for each new file. Completed when the file has its lease, or has lost its bytes. */
   final List<CompletableFuture<Void>> leases = new ArrayList<>();
 
+  /** The late changes that the master has skipped (P32). Set before the answer is complete. */
+  volatile List<ApplyChanges.Change> skipped = List.of();
+
   private int sizeBytes;
 
   Batch(long openedNs) {
@@ -63,6 +70,40 @@ final class Batch {
     } else if (change.hasSetAttributes()) {
       inodes.add(change.getSetAttributes().getInode());
     }
+  }
+
+  /** The answer for the change that was just added; null if that is lost or skipped. */
+  CompletableFuture<@Nullable ApplyChangesReply> answerToLast() {
+    int index = changes.size() - 1;
+    return answer.thenApply(
+        reply -> reply == null || reply.getSkippedList().contains(index) ? null : reply);
+  }
+
+  /** Records what the master has skipped, so that programs hear of it. */
+  void onSkipped(ApplyChangesReply reply, UnreportedLosses losses) {
+    skipped = reply.getSkippedList().stream().map(changes::get).toList();
+    reply.getNotReplacedList().forEach(losses::add);
+    Set<Long> parents = new TreeSet<>();
+    for (ApplyChanges.Change change : skipped) {
+      if (change.hasRemoveEntry()) {
+        parents.add(change.getRemoveEntry().getParent());
+        losses.addSkippedRemoval(change.getRemoveEntry().getParent());
+      } else if (change.hasCreateInode()) {
+        parents.add(change.getCreateInode().getParent());
+        losses.add(change.getCreateInode().getParent());
+      }
+    }
+    LOG.warn(
+        "{} removals are skipped, because another mount has seen names "
+            + "that this one removed while it was away, and {} new entries that needed "
+            + "those names are lost; check the directories with the inodes {}",
+        skipped.stream().filter(ApplyChanges.Change::hasRemoveEntry).count(),
+        skipped.stream().filter(ApplyChanges.Change::hasCreateInode).count(),
+        parents);
+  }
+
+  boolean hasDroppedCreation() {
+    return skipped.stream().anyMatch(ApplyChanges.Change::hasCreateInode);
   }
 
   boolean isFull() {

@@ -3,6 +3,7 @@ package io.lockstep.fs.behind;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
@@ -44,6 +45,7 @@ public final class ChangeQueue {
   private static final long GATHER_NS = TimeUnit.MILLISECONDS.toNanos(100);
   private static final long AGE_MAX_NS = TimeUnit.SECONDS.toNanos(1);
   private static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(500);
+  private static final long KEEP_FILES_NS = TimeUnit.SECONDS.toNanos(2);
   private static final int BATCHES_MAX = 16;
   private static final int LOGGED_MAX = 20;
 
@@ -64,7 +66,7 @@ public final class ChangeQueue {
    *
    * @param inode the number of what it creates
    * @param set the replica set of a new file
-   * @param answer to its batch; null if that is lost
+   * @param answer to its batch; null if the change is lost
    * @param leased the caller completes it when a new regular file has its lease, or never will
    */
   public record Queued(
@@ -80,6 +82,7 @@ public final class ChangeQueue {
   private final UnreportedLosses losses;
   private final ReentrantLock lock = new ReentrantLock();
   private volatile Listener listener;
+  private volatile long keepsFilesUntilNs;
 
   @GuardedBy("lock")
   private final HeldDelegations delegations = new HeldDelegations();
@@ -128,6 +131,7 @@ public final class ChangeQueue {
     this.rules = rules;
     this.syncs = new RecentSyncs(rules);
     this.losses = new UnreportedLosses(rules);
+    this.keepsFilesUntilNs = agent.clock().nowNs();
   }
 
   /** Called once, before the first change. */
@@ -372,7 +376,7 @@ public final class ChangeQueue {
     batch.directories.addAll(directories);
     last = batch.done;
     accepted++;
-    return new Queued(change.getInode(), delegations.set(), batch.answer, leased);
+    return new Queued(change.getInode(), delegations.set(), batch.answerToLast(), leased);
   }
 
   /** The batch that takes the next change. */
@@ -420,6 +424,16 @@ public final class ChangeQueue {
     }
     hurry();
     return done;
+  }
+
+  /**
+   * Internal. Fails a removal just after a late creation was dropped (P32). That may have been the
+   * copy of this file, and the program has waited through the outage in the lookup before its call.
+   */
+  public void checkMayRemove() throws Outcome {
+    if (keepsFilesUntilNs - nowNs() > 0) {
+      throw new Outcome(ErrorCode.IO_ERROR, "a new file was dropped a moment ago");
+    }
   }
 
   /** What the master may not have executed yet. */
@@ -483,6 +497,13 @@ public final class ChangeQueue {
       return;
     }
     ApplyChangesReply applied = reply.getApplyChanges();
+    if (applied.getSkippedCount() > 0) {
+      batch.onSkipped(applied, losses);
+      if (batch.hasDroppedCreation()) {
+        keepsFilesUntilNs = nowNs() + KEEP_FILES_NS;
+      }
+      listener.onLost();
+    }
     for (ApplyChanges.Change change : batch.changes) {
       if (change.getCreateInode().getType() == FileType.DIRECTORY
           && !applied.getLeasedDirectoriesList().contains(change.getInode())) {

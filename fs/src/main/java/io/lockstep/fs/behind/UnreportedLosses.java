@@ -2,6 +2,7 @@ package io.lockstep.fs.behind;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
@@ -29,6 +30,10 @@ public final class UnreportedLosses {
   @GuardedBy("lock")
   private final Map<Long, Set<Occasion>> unreported = new LinkedHashMap<>();
 
+  /** Those of which no program has heard at all. */
+  @GuardedBy("lock")
+  private final Set<Long> unheard = new HashSet<>();
+
   @GuardedBy("lock")
   private long count;
 
@@ -37,14 +42,26 @@ public final class UnreportedLosses {
   }
 
   public void add(long inode) {
+    add(inode, EnumSet.allOf(Occasion.class));
+  }
+
+  /** No data is lost, so the next change in the directory need not fail (P32). */
+  void addSkippedRemoval(long directory) {
+    add(directory, EnumSet.of(Occasion.FSYNC));
+  }
+
+  private void add(long inode, Set<Occasion> occasions) {
     lock.lock();
     try {
       if (rules.reportsLoss()) {
         count++;
-        unreported.put(inode, EnumSet.allOf(Occasion.class));
+        unreported.computeIfAbsent(inode, same -> EnumSet.noneOf(Occasion.class)).addAll(occasions);
+        unheard.add(inode);
       }
       if (unreported.size() > INODES_MAX) {
-        unreported.remove(unreported.keySet().iterator().next());
+        long oldest = unreported.keySet().iterator().next();
+        unreported.remove(oldest);
+        unheard.remove(oldest);
       }
     } finally {
       lock.unlock();
@@ -57,6 +74,9 @@ public final class UnreportedLosses {
     try {
       Set<Occasion> left = unreported.get(inode);
       boolean found = left != null && left.remove(occasion);
+      if (found) {
+        unheard.remove(inode);
+      }
       if (found && left.isEmpty()) {
         unreported.remove(inode);
       }
@@ -89,7 +109,7 @@ public final class UnreportedLosses {
   boolean isAnyUnheard() {
     lock.lock();
     try {
-      return unreported.values().stream().anyMatch(left -> left.size() == Occasion.values().length);
+      return !unheard.isEmpty();
     } finally {
       lock.unlock();
     }

@@ -48,7 +48,7 @@ public final class MasterCalls {
 
   /** Like {@link #ask}, but a final refusal is returned as a reply, not thrown. */
   public Reply askAny(Request request) throws Outcome {
-    Backlog backlog = queue == null ? Backlog.NONE : queue.backlog();
+    Backlog backlog = backlog();
     if (!backlog.concerns(request)) {
       Reply reply = askNow(request);
       if (!backlog.outdates(reply)) {
@@ -57,6 +57,11 @@ public final class MasterCalls {
     }
     awaitChanges(false);
     return askNow(request);
+  }
+
+  /** Internal. The changes that this mount has answered, and the master may lack. */
+  public Backlog backlog() {
+    return queue == null ? Backlog.NONE : queue.backlog();
   }
 
   /** Whether the master lacks changes that this mount has answered. */

@@ -20,7 +20,8 @@ import org.slf4j.LoggerFactory;
  * it never aborts a later connection of the same number.
  *
  * <p>If this user cannot reach that file, or {@code setpriv} is missing, there is no child. The
- * next mount there, or {@code umount --force}, then aborts the connection.
+ * next mount there, or {@code umount --force}, then aborts the connection. So they do if the child
+ * was killed, too ({@link KilledMount}).
  *
  * <p>Runs on a thread of its own.
  */

@@ -15,6 +15,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 
 /**
  * Serves kernel requests, with one method for each kind: it decodes the request, calls the vfs once
@@ -39,12 +40,14 @@ final class FuseOperations {
       Vfs vfs,
       KernelCaches caches,
       Journal journal,
-      WaitingPrograms programs) {
+      WaitingPrograms programs,
+      Path mountPoint) {
     this.vfs = vfs;
     this.caches = caches;
     this.writes = new KernelWrites(vfs, caches, journal);
     this.journal = journal;
-    this.frame = new RequestFrame(vfs, caches, journal);
+    this.frame =
+        new RequestFrame(vfs, caches, new LockFences(journal, mountPoint, vfs.clock()::nowNs));
     this.locks = new LockOperations(channel, frame, vfs, journal, programs);
     this.changes = new AttributeOperations(frame, vfs, caches, journal);
     this.flags = new FlagOperations(vfs, caches);
@@ -140,7 +143,7 @@ final class FuseOperations {
     NewFile created =
         caches.create(caller, in.node(), name, in.mode() & 07777, how, in::needsKernelToOpen);
     journal.onOpened(created.handle());
-    frame.fences().onOpened(created.handle(), in.pid());
+    frame.fences().onOpened(created.handle(), vfs.files().inode(created.handle()), in.pid());
     int replyFlags = LinuxFlags.createReply(in.openFlags());
     if (!t.reply().tryCreated(created.answer(), created.handle(), replyFlags)) {
       abandon(created.handle());
@@ -154,7 +157,7 @@ final class FuseOperations {
     boolean kills = how.truncate() && in.openKillsPrivileges();
     long handle = writes.open(in.pid(), in.node(), how, kills ? in::lostBits : null);
     journal.onOpened(handle);
-    frame.fences().onOpened(handle, in.pid());
+    frame.fences().onOpened(handle, frame.inode(in.node()), in.pid());
     int keep = caches.tryKeepPages(handle) ? LinuxFlags.FOPEN_KEEP_CACHE : 0;
     if (!t.reply().tryOpened(handle, keep | LinuxFlags.openReply(flags))) {
       abandon(handle);

@@ -116,7 +116,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
             ThreadFate::of,
             this::exists,
             new MachineShutdown(vfs.clock())::isUnderWay);
-    this.operations = new FuseOperations(this, vfs, caches, journal, programs);
+    this.operations =
+        new FuseOperations(this, vfs, caches, journal, programs, options.mountPoint());
     this.table = new OperationTable(operations);
   }
 

@@ -8,6 +8,12 @@ public interface LibC {
     return LibraryLoader.create(LibC.class).failImmediately().load("c");
   }
 
+  int open(String path, int flags);
+
+  int memfd_create(String name, int flags);
+
+  int close(int fd);
+
   long write(int fd, long address, long sizeBytes);
 
   long writev(int fd, long vectors, int count);

@@ -8,18 +8,21 @@ import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.LockAction;
 import io.lockstep.wire.message.LockHolder;
+import java.nio.file.Path;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 
 /**
- * Keeps a process that has lost an exclusive lock from changing any file, also through its
- * descendants, until it has unlocked, locked anew or closed that descriptor (P32). Programs clean
- * up under a lock even after an error: SQLite would remove the journal of the next holder. Guarded
- * by its concurrent maps.
+ * Keeps the processes that share a lost exclusive lock, and their descendants, from changing any
+ * file (P32). That ends for one process when it closes the descriptor, and for all with an unlock
+ * or a new lock through it. Programs clean up under a lock even after an error: SQLite would remove
+ * the journal of the next holder. Guarded by its concurrent maps.
  */
 final class LockFences {
   private static final LockHolder NOBODY = LockHolder.getDefaultInstance();
@@ -40,9 +43,14 @@ final class LockFences {
           Kind.FALLOCATE);
 
   private final Journal journal;
+  private final MountDescriptors descriptors;
+  private final LockSharers sharers;
 
-  /** By handle: the thread that has opened it. */
-  private final Map<Long, Integer> openers = new ConcurrentHashMap<>();
+  /**
+   * By handle: the kernel's names for all who have asked for an exclusive lock through it, until
+   * they close it. The last of them may have been refused.
+   */
+  private final Map<Long, Set<Long>> owners = new ConcurrentHashMap<>();
 
   /** By handle: who has last asked for an exclusive lock through it. */
   private final Map<Long, LockHolder> holders = new ConcurrentHashMap<>();
@@ -50,8 +58,10 @@ final class LockFences {
   /** Those of them that have lost it. */
   private final Map<Long, LockHolder> fenced = new ConcurrentHashMap<>();
 
-  LockFences(Journal journal) {
+  LockFences(Journal journal, Path mountPoint, LongSupplier nowNs) {
     this.journal = journal;
+    this.descriptors = new MountDescriptors(mountPoint);
+    this.sharers = new LockSharers(descriptors, fenced::containsKey, nowNs);
   }
 
   /** Hears of the locks that this mount loses, or has lost in a handover. */
@@ -68,30 +78,47 @@ final class LockFences {
             });
   }
 
-  void onOpened(long handle, int thread) {
-    openers.put(handle, thread);
+  void onOpened(long handle, long inode, int thread) {
+    sharers.onOpened(handle, inode, thread, hasLostLock(inode));
+  }
+
+  private boolean hasLostLock(long inode) {
+    return !fenced.isEmpty()
+        && fenced.values().stream().anyMatch(holder -> holder.getInode() == inode);
   }
 
   void onReleased(long handle) {
-    openers.remove(handle);
+    sharers.onReleased(handle);
+    owners.remove(handle);
     holders.remove(handle);
     fenced.remove(handle);
   }
 
   void onLost(long handle) {
     change(handle, holder -> holder.toBuilder().setLost(true).build());
+    sharers.searchAnew();
   }
 
   /**
    * @param reported whether an earlier request has reported the loss, so that this one is served
+   * @return to be run when the lock is granted. While one process waits for that, others go on.
    */
-  void beforeLock(long handle, LockSpec spec, LockAction action, BooleanSupplier reported) {
-    if (fenced.containsKey(handle) && (action == LockAction.UNLOCK || reported.getAsBoolean())) {
-      change(handle, holder -> NOBODY);
+  Runnable beforeLock(long handle, LockSpec spec, LockAction action, BooleanSupplier reported) {
+    if (action == LockAction.UNLOCK) {
+      if (fenced.containsKey(handle)) {
+        change(handle, holder -> NOBODY);
+      }
+      return () -> {};
     }
+    sharers.onLocking(handle, spec.inode(), spec.pid());
+    LockHolder next = action == LockAction.LOCK_WRITE ? holderOf(handle, spec) : NOBODY;
     if (action == LockAction.LOCK_WRITE) {
-      change(handle, holder -> holder.getLost() ? holder : holderOf(handle, spec));
+      owners.computeIfAbsent(handle, any -> ConcurrentHashMap.newKeySet()).add(spec.owner());
+      change(handle, holder -> holder.getLost() ? holder : next);
     }
+    return fenced.containsKey(handle) && reported.getAsBoolean()
+        ? () -> change(handle, lost -> next)
+        : () -> {};
   }
 
   /**
@@ -104,7 +131,7 @@ final class LockFences {
             .setFlock(spec.flock())
             .addThreads(spec.pid());
     if (spec.flock()) {
-      holder.addThreads(openers.getOrDefault(handle, spec.pid()));
+      holder.addThreads(sharers.opener(handle, spec.pid()));
     }
     return holder.build();
   }
@@ -114,38 +141,52 @@ final class LockFences {
     if (kind == Kind.RELEASE) {
       onReleased(request.handle());
     } else if (kind == Kind.FLUSH) {
-      onClosed(request.handle(), request.pid());
+      onClosed(request.handle(), inode, request.pid(), request.closingOwner());
     } else if (!fenced.isEmpty() && isChange(kind, request)) {
       // The kernel writes mapped pages back in its own name.
-      int thread =
-          request.isMappedWrite() ? openers.getOrDefault(request.handle(), 0) : request.pid();
+      int thread = request.isMappedWrite() ? sharers.opener(request.handle(), 0) : request.pid();
+      List<Integer> lineage = ProcessTree.lineage(thread);
       for (LockHolder holder : fenced.values()) {
         if (holder.getInode() != inode
-            && holder.getThreadsList().stream()
-                .anyMatch(root -> ProcessTree.isWithin(thread, root))) {
+            && (holder.getThreadsList().contains(thread)
+                || lineage.stream().anyMatch(each -> reliesOn(holder, each)))) {
           throw new Outcome(ErrorCode.IO_ERROR, "this process has lost a lock");
         }
       }
     }
   }
 
+  private boolean reliesOn(LockHolder holder, int thread) {
+    return holder.getThreadsList().stream().anyMatch(own -> ProcessTree.isSameProcess(thread, own))
+        || sharers.shares(thread, holder.getInode());
+  }
+
   private static boolean isChange(Kind kind, KernelRequest request) {
     return kind == Kind.OPEN ? request.truncates() : CHANGES.contains(kind);
   }
 
-  /**
-   * The children of a holder close its descriptors, too. A flock lasts while a duplicate is open.
-   */
-  private void onClosed(long handle, int thread) {
-    LockHolder holder = holders.getOrDefault(handle, NOBODY);
-    if (holder.getLost()) {
-      if (holder.getThreadsList().stream().anyMatch(own -> ProcessTree.isSameProcess(thread, own))
-          && !(holder.getFlock() && ProcessTree.hasOpen(thread, holder.getInode()))) {
-        change(handle, lost -> NOBODY);
-      }
-    } else if (!holder.getFlock() && holder.getThreadsList().contains(thread)) {
-      change(handle, released -> NOBODY);
+  /** The lock of a process ends with its close. A flock or OFD lock lasts until the last one. */
+  private void onClosed(long handle, long inode, int thread, long owner) {
+    if (hasLostLock(inode)) {
+      sharers.onClosed(handle, inode, thread);
     }
+    LockHolder holder = holders.getOrDefault(handle, NOBODY);
+    Set<Long> asking = owners.get(handle);
+    if (asking != null && asking.remove(owner) && asking.isEmpty()) {
+      change(handle, released -> NOBODY);
+    } else if (holder.getLost() && descriptors.hasClosed(thread, inode)) {
+      List<Integer> closers =
+          holder.getThreadsList().stream()
+              .filter(own -> ProcessTree.isSameProcess(thread, own))
+              .toList();
+      change(handle, lost -> without(lost, closers));
+    }
+  }
+
+  private static LockHolder without(LockHolder holder, List<Integer> threads) {
+    List<Integer> left =
+        holder.getThreadsList().stream().filter(each -> !threads.contains(each)).toList();
+    return holder.toBuilder().clearThreads().addAllThreads(left).build();
   }
 
   private void change(long handle, UnaryOperator<LockHolder> how) {
@@ -153,7 +194,7 @@ final class LockFences {
         handle,
         (same, before) -> {
           LockHolder after = how.apply(before == null ? NOBODY : before);
-          boolean exists = after.getThreadsCount() > 0;
+          boolean exists = after.getInode() != 0;
           fenced.compute(handle, (key, former) -> exists && after.getLost() ? after : null);
           journal.onLockHolder(handle, exists ? after : NOBODY);
           return exists ? after : null;

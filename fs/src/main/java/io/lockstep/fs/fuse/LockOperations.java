@@ -60,7 +60,8 @@ final class LockOperations {
   }
 
   /** What a thread of a program has asked for. */
-  private record Call(long number, int thread, long handle, LockSpec spec, LockAction action) {}
+  private record Call(
+      long number, int thread, long handle, LockSpec spec, LockAction action, Runnable onGranted) {}
 
   /**
    * Reads /proc, which the agent must not. It has at most two tasks for each pending request, and
@@ -120,12 +121,13 @@ final class LockOperations {
     LockSpec spec = in.lock(frame.inode(in.node()));
     LockAction action = action(in.lockType());
     long handle = in.handle();
-    frame.fences().beforeLock(handle, spec, action, () -> !locks.owesLoss(handle));
+    Runnable onGranted =
+        frame.fences().beforeLock(handle, spec, action, () -> !locks.owesLoss(handle));
     long number = in.unique();
     boolean blocking = in.opcode() == KernelRequest.SETLKW && action != LockAction.UNLOCK;
     Pending entry = defer(t, number, blocking || !vfs.waits().isPatient());
 
-    Call call = new Call(number, t.memory().pid(), handle, spec, action);
+    Call call = new Call(number, t.memory().pid(), handle, spec, action, onGranted);
     LockOperation operation = null;
     try {
       operation = locks.set(handle, spec, action, blocking, code -> onResult(call, code));
@@ -152,14 +154,21 @@ final class LockOperations {
     if (code == ErrorCode.DEADLOCK) {
       circles.execute(() -> onCircle(call));
     } else {
-      answer(call.number, code);
+      finish(call, code);
     }
+  }
+
+  private void finish(Call call, ErrorCode code) {
+    if (code.isOk()) {
+      call.onGranted.run();
+    }
+    answer(call.number, code);
   }
 
   /** The wait would close a circle. Unless its owner is a process, it asks to wait all the same. */
   private void onCircle(Call call) {
     Pending entry = pending.get(call.number);
-    Consumer<ErrorCode> done = code -> answer(call.number, code);
+    Consumer<ErrorCode> done = code -> finish(call, code);
     LockOwnerKind owner = LockOwnerKind.of(call.thread);
     if (entry == null || owner == LockOwnerKind.PROCESS) {
       done.accept(ErrorCode.DEADLOCK);

@@ -52,6 +52,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
   private final Vfs vfs;
   private final FuseSession session;
   private final long connection;
+  private final AbortHandle abortHandle;
 
   /** Null if the connection shall outlive this process. */
   private final @Nullable DeathWatch deathWatch;
@@ -72,6 +73,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
     this.session = session;
     this.connection = connection;
     this.deathWatch = deathWatch;
+    this.abortHandle = new AbortHandle(connection, options.mountPoint(), session::isConnected);
   }
 
   /**
@@ -237,6 +239,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
       deathWatch.close();
     }
     session.close();
+    abortHandle.close();
     become(State.CLOSING, State.CLOSED);
   }
 

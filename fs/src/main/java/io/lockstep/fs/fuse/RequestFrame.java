@@ -32,10 +32,10 @@ final class RequestFrame {
   private final VanishedNodes vanished = new VanishedNodes();
   private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
-  RequestFrame(Vfs vfs, KernelCaches caches, Journal journal) {
+  RequestFrame(Vfs vfs, KernelCaches caches, LockFences fences) {
     this.vfs = vfs;
     this.caches = caches;
-    this.fences = new LockFences(journal);
+    this.fences = fences;
     fences.watch(vfs);
   }
 

@@ -1,5 +1,6 @@
 package io.lockstep.fs.handover;
 
+import io.lockstep.fs.fuse.KilledMount;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -44,7 +45,7 @@ final class StateMemory {
   }
 
   static StateMemory create() throws IOException {
-    int descriptor = SystemCalls.C.memfd_create("lockstep-mount", 0);
+    int descriptor = SystemCalls.C.memfd_create(KilledMount.STATE_MEMORY, 0);
     if (descriptor < 0) {
       throw new IOException("no memory for the state of the mount: errno " + SystemCalls.errno());
     }

@@ -1,13 +1,17 @@
 package io.lockstep.fs.kernel;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Asks /proc how threads are related, and what they have open. Internal. Immutable. */
+/**
+ * Asks /proc how threads are related. It never reads {@code stat}, which waits for a process that
+ * is closing its files in execve(2). Internal. Immutable.
+ */
 public final class ProcessTree {
   private static final int GENERATIONS_MAX = 256;
 
@@ -19,35 +23,45 @@ public final class ProcessTree {
 
   /** Whether the thread belongs to the process of {@code root}, or to a descendant of that. */
   public static boolean isWithin(int thread, int root) {
-    return thread == root
-        || IntStream.iterate(thread, each -> each != 0, ProcessTree::parentOf)
-            .limit(GENERATIONS_MAX)
-            .anyMatch(each -> isSameProcess(each, root));
+    return thread == root || lineage(thread).stream().anyMatch(each -> isSameProcess(each, root));
   }
 
-  /** Whether the thread has a descriptor of a file with this inode number, on any filesystem. */
-  public static boolean hasOpen(int thread, long inode) {
-    // Not through the links in fd, which would send requests to this mount.
-    try (Stream<Path> descriptors = Files.list(Path.of("/proc/" + thread + "/fdinfo"))) {
-      return descriptors.anyMatch(descriptor -> hasLine(descriptor, "ino:\t" + inode));
-    } catch (IOException | UncheckedIOException gone) {
-      return false;
-    }
+  /** The thread itself, and then the ancestors of its process. */
+  public static List<Integer> lineage(int thread) {
+    return IntStream.iterate(thread, each -> each != 0, ProcessTree::parentOf)
+        .limit(GENERATIONS_MAX)
+        .boxed()
+        .toList();
   }
 
-  private static boolean hasLine(Path file, String line) {
-    try {
-      return Files.readAllLines(file).contains(line);
-    } catch (IOException closed) {
-      return false;
-    }
+  /** A thread that is ending still has its children while it closes its files. */
+  public static List<Integer> children(int thread) {
+    return Stream.of(read(thread, "task/" + thread + "/children").split(" "))
+        .filter(word -> !word.isBlank())
+        .map(Integer::valueOf)
+        .toList();
   }
 
   /** 0 = it has none that this process can see. */
   private static int parentOf(int thread) {
-    return ProcessHandle.of(thread)
-        .flatMap(ProcessHandle::parent)
-        .map(parent -> (int) parent.pid())
-        .orElse(0);
+    return Integer.parseInt(field(read(thread, "status"), "PPid"));
+  }
+
+  /** Empty if the file is gone or hidden. */
+  static String read(int thread, String file) {
+    try {
+      return Files.readString(Path.of("/proc/" + thread, file), StandardCharsets.ISO_8859_1);
+    } catch (IOException gone) {
+      return "";
+    }
+  }
+
+  /** The number in the line of this name, or "0". */
+  static String field(String text, String name) {
+    return text.lines()
+        .filter(line -> line.startsWith(name + ":\t"))
+        .map(line -> line.substring(name.length() + 2))
+        .findFirst()
+        .orElse("0");
   }
 }

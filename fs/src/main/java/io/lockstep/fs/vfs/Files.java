@@ -6,6 +6,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.handles.HandleTable;
 import io.lockstep.fs.handles.OpenInodes;
@@ -436,7 +437,11 @@ public final class Files {
 
   private Attributes setAttributes(SetAttributes change, FileContent content, Descriptor descriptor)
       throws Outcome {
+    Backlog earlier = master.backlog();
     master.awaitChanges(true);
+    if (change.hasSize()) {
+      earlier.checkNoneDropped();
+    }
     OperationLog.phase("content");
     return content.setAttributes(change, descriptor);
   }

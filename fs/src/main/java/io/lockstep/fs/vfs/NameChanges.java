@@ -3,6 +3,7 @@ package io.lockstep.fs.vfs;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.NameCache;
@@ -55,9 +56,17 @@ final class NameChanges {
 
   /** Has the master execute a change, after those that this mount has answered itself. */
   Reply send(Request.Builder request) throws Outcome {
+    return send(request, master.backlog());
+  }
+
+  /**
+   * @param earlier the changes that were unsent when the call began
+   */
+  Reply send(Request.Builder request, Backlog earlier) throws Outcome {
     PendingMutation pending = begin(request);
     try {
       master.awaitChanges(true);
+      checkNotSkipped(request, earlier);
     } catch (Outcome e) {
       cache.onRefused(pending);
       throw e;
@@ -65,6 +74,19 @@ final class NameChanges {
     uncover(request);
     request.setFoundNamesLease(pending.ask.foundLease);
     return complete(request, pending, begun -> new Result(master.mutate(request), null)).reply;
+  }
+
+  private static void checkNotSkipped(Request.Builder request, Backlog earlier) throws Outcome {
+    if (request.hasCreateInode()) {
+      CreateInode asked = request.getCreateInode();
+      earlier.checkNotSkipped(asked.getParent(), asked.getName(), false);
+    } else if (request.hasRemoveEntry()) {
+      RemoveEntry asked = request.getRemoveEntry();
+      earlier.checkNotSkipped(asked.getParent(), asked.getName(), true);
+    } else if (request.hasRenameEntry()) {
+      RenameEntry asked = request.getRenameEntry();
+      earlier.checkNotSkipped(asked.getNewParent(), asked.getNewName(), true);
+    }
   }
 
   /**

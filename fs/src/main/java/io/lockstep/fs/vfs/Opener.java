@@ -3,6 +3,7 @@ package io.lockstep.fs.vfs;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.handles.OpenInodes;
 import io.lockstep.fs.snapshots.SnapshotTree;
@@ -229,7 +230,9 @@ final class Opener {
     if (file.mode().truncate()) {
       boolean cut = false;
       try {
+        Backlog earlier = master.backlog();
         master.awaitChanges(true);
+        earlier.checkNoneDropped();
         OperationLog.phase("content");
         file.content().truncate(0, caller);
         cut = true;

@@ -5,6 +5,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.calls.LastKnown;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.handles.OpenInodeCloser;
@@ -343,6 +344,8 @@ public final class Vfs implements AutoCloseable {
 
   private void remove(Caller caller, long parent, ByteString name, boolean directory)
       throws Outcome {
+    Backlog earlier = master.backlog();
+    behind.checkMayRemove();
     checkEntry(parent, name);
     RemoveEntry.Builder remove =
         RemoveEntry.newBuilder()
@@ -351,7 +354,7 @@ public final class Vfs implements AutoCloseable {
             .setDirectory(directory)
             .setCaller(caller);
     if (!behind.tryRemove(remove.build())) {
-      changes.send(Request.newBuilder().setRemoveEntry(remove));
+      changes.send(Request.newBuilder().setRemoveEntry(remove), earlier);
     }
   }
 
@@ -369,6 +372,7 @@ public final class Vfs implements AutoCloseable {
       ByteString newName,
       RenameMode mode)
       throws Outcome {
+    Backlog earlier = master.backlog();
     // A file that replaces another one must have its bytes.
     behind.awaitAll();
     checkEntry(parent, name);
@@ -386,7 +390,7 @@ public final class Vfs implements AutoCloseable {
             .setExchange(mode.exchange())
             .setWhiteout(mode.whiteout())
             .setCaller(caller);
-    return changes.send(Request.newBuilder().setRenameEntry(rename)).getRenameEntry();
+    return changes.send(Request.newBuilder().setRenameEntry(rename), earlier).getRenameEntry();
   }
 
   public Attributes link(Caller caller, long inode, long newParent, ByteString newName)

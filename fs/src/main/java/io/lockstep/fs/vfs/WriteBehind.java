@@ -477,6 +477,13 @@ final class WriteBehind {
     return queue == null ? 0 : queue.losses().count();
   }
 
+  /** See {@link ChangeQueue#checkMayRemove}. */
+  void checkMayRemove() throws Outcome {
+    if (queue != null) {
+      queue.checkMayRemove();
+    }
+  }
+
   /** Whether {@link #checkNotLost} may fail for any inode. */
   boolean hasLosses() {
     return queue != null && !queue.losses().isEmpty();

@@ -75,8 +75,11 @@ final class InodeLeases {
 
   private final long inode;
   private final LeaseLedger book;
-  private final Map<Long, Lease> holders = new LinkedHashMap<>();
-  private final ArrayDeque<Waiter> queue = new ArrayDeque<>();
+
+  // Most inodes have one holder, and the table may have a hundred thousand of them.
+  private final Map<Long, Lease> holders = new LinkedHashMap<>(2);
+  private final ArrayDeque<Waiter> queue = new ArrayDeque<>(1);
+
   private final AttributeQueries queries;
   private final UnacknowledgedRevocations untold;
   private final KeepFirst keeping;
@@ -256,7 +259,11 @@ final class InodeLeases {
 
   private void enqueue(Waiter waiter, long nowNs) {
     if (queue.size() >= book.limits.waitersPerInodeMax() || !book.mayQueue()) {
-      emitRefusal(waiter, ErrorCode.BUSY, queue.size() + " wait for this inode already");
+      String reason =
+          book.mayQueue()
+              ? queue.size() + " wait for this inode already"
+              : "the master has as many leases as its heap allows";
+      emitRefusal(waiter, ErrorCode.BUSY, reason);
       return;
     }
     if (book.rules.overtakes() && holders.containsKey(waiter.session)) {

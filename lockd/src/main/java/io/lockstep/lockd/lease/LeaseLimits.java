@@ -35,6 +35,16 @@ public record LeaseLimits(
     int waitersMax,
     int leasesMax,
     int condemnedMax) {
+  private static final long DEFAULT_HEAP_BYTES = 256L << 20;
+
+  /**
+   * The heap for each allowed lease. A file's lease takes about 900 bytes, a directory's 430, and a
+   * waiting request 1,000 with its answer. So all of them at their limits fill half of the heap.
+   */
+  private static final int HEAP_BYTES_PER_LEASE = 3_072;
+
+  /** More than all mounts together keep without using them, or others would wait for ever. */
+  private static final int LEASES_MIN = 65_536;
 
   public LeaseLimits {
     Check.that(graceNs >= 0, "grace of %d ns", graceNs);
@@ -43,8 +53,15 @@ public record LeaseLimits(
     Check.that(waitersPerInodeMax > 0 && waitersMax > 0 && leasesMax > 0, "bounds");
   }
 
-  /** The production limits, derived from these times. */
+  /** The production limits of a master with the default heap. */
   public static LeaseLimits of(Times times) {
+    return of(times, DEFAULT_HEAP_BYTES);
+  }
+
+  /** Internal. The production limits, derived from these times and the master's heap. */
+  public static LeaseLimits of(Times times, long heapBytes) {
+    int leasesMax =
+        (int) Math.max(LEASES_MIN, Math.min(Integer.MAX_VALUE, heapBytes / HEAP_BYTES_PER_LEASE));
     return new LeaseLimits(
         times.graceNs(),
         ms(100),
@@ -55,8 +72,8 @@ public record LeaseLimits(
         2 * times.operationNs(),
         200_000,
         4_096,
-        100_000,
-        400_000,
+        leasesMax / 4,
+        leasesMax,
         65_536);
   }
 

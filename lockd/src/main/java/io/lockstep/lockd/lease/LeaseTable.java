@@ -91,6 +91,11 @@ public final class LeaseTable {
     return book.leases();
   }
 
+  /** Whether each further request is refused, because the table is at its limits. */
+  public boolean isFull() {
+    return !book.mayQueue();
+  }
+
   /** The number of waiting requests. */
   public int waiters() {
     return book.waiters();

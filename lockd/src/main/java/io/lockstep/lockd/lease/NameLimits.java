@@ -26,10 +26,22 @@ public record NameLimits(
     int waitersMax,
     int endedMax) {
 
-  /** The production limits, derived from these times. */
+  /** The production limits of a master with the default heap. */
   public static NameLimits of(Times times) {
+    return of(times, LeaseLimits.of(times).leasesMax());
+  }
+
+  /** Internal. The production limits, derived from these times. */
+  public static NameLimits of(Times times, int leasesMax) {
     return new NameLimits(
-        times.graceNs(), ms(50), ms(100), ms(1_000), times.leaseLifeNs(), 400_000, 16_384, 65_536);
+        times.graceNs(),
+        ms(50),
+        ms(100),
+        ms(1_000),
+        times.leaseLifeNs(),
+        leasesMax,
+        16_384,
+        65_536);
   }
 
   private static long ms(long count) {

@@ -33,6 +33,7 @@ final class AdminService {
   private static final long LONG_WAIT_NS = Duration.ofSeconds(3).toNanos();
 
   private static final long LONG_WAIT_CHECK_NS = Duration.ofSeconds(1).toNanos();
+  private static final int FULL_CHECKS_PER_WARNING = 60;
 
   private final LeaseService leases;
   private final NameServer directories;
@@ -43,6 +44,7 @@ final class AdminService {
   private final Agent agent;
   private final LeaseListing listing;
   private long longWaitsCheckedNs;
+  private long fullChecks;
 
   AdminService(
       LeaseService leases,
@@ -73,6 +75,11 @@ final class AdminService {
       return;
     }
     longWaitsCheckedNs = nowNs;
+    if (leases.isFull() && fullChecks++ % FULL_CHECKS_PER_WARNING == 0) {
+      LOG.warn(
+          "programs wait, because mounts use as many files at once as this master's heap allows:"
+              + " raise -Xmx in LOCKSTEP_JVM_OPTS");
+    }
     List<LeaseView> waits = leases.longWaits(LONG_WAIT_NS);
     if (listing.isNews(waits, LONG_WAIT_NS)) {
       knowing(

@@ -94,6 +94,10 @@ final class LeaseService {
     outbox.run(table.onSessionEnded(session, clean, nowNs()));
   }
 
+  boolean isFull() {
+    return table.isFull();
+  }
+
   /** Whether this term knows the session, open or ended. */
   boolean isKnown(long session) {
     return table.isKnown(session);

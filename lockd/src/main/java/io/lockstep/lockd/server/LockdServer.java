@@ -92,7 +92,7 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
     this.fileLocks = new FileLockService(FileLockLimits.of(times), pushers, names, counters);
     this.directories =
         new NameServer(
-            new NameLeases(NameLimits.of(times)),
+            new NameLeases(NameLimits.of(times, limits.leasesMax())),
             pushers,
             agent.clock(),
             stubborn -> outbox.enter(() -> endStubborn(stubborn)));

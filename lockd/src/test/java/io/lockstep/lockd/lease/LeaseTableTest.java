@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Times;
 import io.lockstep.core.Token;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.LeaseMode;
@@ -118,6 +119,14 @@ class LeaseTableTest {
     assertThat(refusal(acquire(11, 6, 1, LeaseMode.SHARED))).isEqualTo(ErrorCode.BUSY);
     table.onRelease(11, 1, 1, true, nowNs);
     assertThat(granted(acquire(11, 6, 1, LeaseMode.SHARED))).containsExactly(11L);
+  }
+
+  @Test
+  void limitsFollowTheHeap() {
+    assertThat(LeaseLimits.of(Times.DEFAULT).leasesMax()).isEqualTo(87_381);
+    assertThat(LeaseLimits.of(Times.DEFAULT, 3L << 30).leasesMax()).isEqualTo(1 << 20);
+    assertThat(LeaseLimits.of(Times.DEFAULT, 1L << 20).leasesMax()).isEqualTo(65_536);
+    assertThat(LeaseLimits.of(Times.DEFAULT, Long.MAX_VALUE).waitersMax()).isPositive();
   }
 
   @Test

@@ -38,12 +38,14 @@ public final class Restore {
 
   /** Writes the files of a store, and returns what they hold. */
   private interface Source {
-    BackupHeader unpack(Path store, LongConsumer progress) throws IOException;
+    BackupHeader unpack(Path store, boolean acceptsDamage, LongConsumer progress)
+        throws IOException;
   }
 
   private final Source source;
   private BackupHeader header;
   private long seenIndex;
+  private boolean acceptsDamage;
   private long readyNs = System.nanoTime();
   private final List<String> revoked = new ArrayList<>();
   private Optional<List<IdentityRecord>> identities = Optional.empty();
@@ -57,8 +59,9 @@ public final class Restore {
   public static Restore open(InputStream in) throws IOException {
     BackupHeader header = BackupFormat.readHeader(in);
     return new Restore(
-        (store, progress) -> {
+        (store, acceptsDamage, progress) -> {
           unpack(in, header, store, progress);
+          RestoredState.check(store, header.getTerm(), header.getIndex(), acceptsDamage);
           return header;
         },
         header);
@@ -73,8 +76,8 @@ public final class Restore {
     BackupHeader known =
         BackupHeader.newBuilder().setCluster(stopped.cluster()).setLevel(stopped.level()).build();
     return new Restore(
-        (store, progress) -> {
-          StoppedLog.End end = StoppedLog.read(stopped, store);
+        (store, acceptsDamage, progress) -> {
+          StoppedLog.End end = StoppedLog.read(stopped, store, acceptsDamage);
           if (!end.isWhole()) {
             onDamage.accept(end.index() + 1);
           }
@@ -91,6 +94,11 @@ public final class Restore {
   /** Has all numbers begin above this entry of the log, whatever the clock says. */
   public void beginAbove(long index) {
     seenIndex = index;
+  }
+
+  /** Lets the metadata have bad blocks. The restored master stops when it reads one. */
+  public void acceptDamage() {
+    acceptsDamage = true;
   }
 
   /** Has the restore last until no mount relies on a lease of the lost master any more (P13). */
@@ -150,7 +158,7 @@ public final class Restore {
 
   private void write(Path state, Instant now, LongConsumer progress) throws IOException {
     Path store = state.resolve("backup");
-    header = source.unpack(store, progress);
+    header = source.unpack(store, acceptsDamage, progress);
     if (now.isBefore(taken()) || now.getEpochSecond() > Restoring.SECONDS_MAX) {
       throw new IOException(
           "the backup was taken at "

@@ -9,9 +9,9 @@ import java.util.UUID;
  * Tells a member that has failed from a mount with a bad path to it (P8).
  *
  * <p>If one machine alone cannot reach a member, and the master can, the member stays in step: the
- * others keep their replica, and writes of that one machine wait and then fail. The report counts
- * if a second machine makes it, too, or if no other machine has the volume mounted: then nobody
- * shows that the member is of use.
+ * others keep their replica, and writes of that one machine wait. The report counts if a second
+ * machine makes it, too, or if no other machine has the volume mounted: then nobody shows that the
+ * member is of use.
  *
  * <p>Confined to the master agent.
  */

@@ -66,11 +66,17 @@ final class DelegationOperations {
   }
 
   /** A change that has passed the delegations of estates ends them. Reading is no change (P32). */
-  static void onPassed(KvTransaction state, List<Delegation> passed, Request change, Reply reply) {
+  void onPassed(KvTransaction state, List<Delegation> passed, Request change, Reply reply) {
     boolean found = change.hasCreateInode() && !reply.getCreateInode().getCreated();
     if (Replies.isOk(reply) && !found && !change.hasMarkRead()) {
       for (Delegation each : passed) {
         Delegations.giveBack(state, each.getSession(), each.getDirectory(), each.getId());
+      }
+    } else if (found && !passed.isEmpty() && SeenNames.coversReaders(state)) {
+      long parent = change.getCreateInode().getParent();
+      Attributes seen = namespace.entry(state, parent, change.getCreateInode().getName());
+      if (seen != null) {
+        SeenNames.note(state, parent, seen.getInode());
       }
     }
   }
@@ -131,8 +137,18 @@ final class DelegationOperations {
       return Replies.failure(
           ErrorCode.BAD_REQUEST, changes.size() + " changes, expected " + CHANGES_MAX + " at most");
     }
-    boolean late = new Catalogue(state).session(operation.getSession()).getLate();
-    for (ApplyChanges.Change change : changes) {
+    SessionRecord sender = new Catalogue(state).session(operation.getSession());
+    boolean late = sender.getLate();
+    ApplyChangesReply.Builder reply = ApplyChangesReply.newBuilder();
+    SkippedChanges skipped =
+        late && SeenNames.coversReaders(state)
+            ? new SkippedChanges(namespace, state, sender, reply)
+            : null;
+    for (int index = 0; index < changes.size(); index++) {
+      ApplyChanges.Change change = changes.get(index);
+      if (skipped != null && skipped.trySkip(index, change)) {
+        continue;
+      }
       ErrorCode code =
           late && change.hasRemoveEntry()
               ? removeLate(state, operation, change)
@@ -141,7 +157,7 @@ final class DelegationOperations {
         return Replies.failure(
             ErrorCode.BAD_REQUEST,
             "change "
-                + changes.indexOf(change)
+                + index
                 + " of "
                 + changes.size()
                 + " ("
@@ -152,17 +168,16 @@ final class DelegationOperations {
     }
     return Reply.newBuilder()
         .setApplyChanges(
-            ApplyChangesReply.newBuilder()
-                .addAllMade(Delegations.made(operation.getMutation().getApplyChanges())))
+            reply.addAllMade(Delegations.made(operation.getMutation().getApplyChanges())))
         .build();
   }
 
-  /** A write changes no directory, so it has left the delegation to the estate. */
+  /** Below feature level 5, the removal of a noted file is refused, with all that follows. */
   private ErrorCode removeLate(
       KvTransaction state, LogOperation operation, ApplyChanges.Change change) {
     RemoveEntry removal = change.getRemoveEntry();
     Attributes file = namespace.entry(state, removal.getParent(), removal.getName());
-    if (file != null && ForeignWriters.isNoted(state, removal.getParent(), file.getInode())) {
+    if (file != null && SeenNames.isNoted(state, removal.getParent(), file.getInode())) {
       return ErrorCode.CONFLICT;
     }
     ErrorCode code = apply(state, operation, change);
@@ -176,7 +191,7 @@ final class DelegationOperations {
   private static void onCaughtUp(KvTransaction state, SessionRecord heir) {
     if (heir.getLate()) {
       Delegations.forget(state, heir.getSession());
-      Catalogue.put(state, heir.toBuilder().clearLate().build());
+      Catalogue.put(state, heir.toBuilder().clearLate().clearDropped().build());
     }
   }
 
@@ -220,9 +235,14 @@ final class DelegationOperations {
 
   /**
    * The report of a later write may overtake a queued chmod, which then leaves the ctime (P27). An
-   * heir's chmod must move it, because other mounts may have seen it with the former mode.
+   * heir's chmod must move it, because other mounts may have seen it with the former mode. From
+   * feature level 5 on, each late change is dated by its arrival.
    */
   private long timeOf(KvReader state, LogOperation operation, ApplyChanges.Change change) {
+    boolean ofHeir = new Catalogue(state).session(operation.getSession()).getLate();
+    if (ofHeir && StoredLevel.of(state) >= FeatureLevel.FIFTH) {
+      return operation.getWallTimeNs();
+    }
     Attributes file =
         change.hasSetAttributes() && StoredLevel.of(state) >= FeatureLevel.FOURTH
             ? namespace.attributes(state, change.getSetAttributes().getInode())
@@ -231,7 +251,7 @@ final class DelegationOperations {
       return change.getWallTimeNs();
     }
     long ctimeNs = Convert.nanos(file.getCtime());
-    boolean ofHeir = new Catalogue(state).session(operation.getSession()).getLate();
+
     return ofHeir || ChangeTimes.isInFuture(ctimeNs, operation.getWallTimeNs())
         ? change.getWallTimeNs()
         : Math.max(change.getWallTimeNs(), ctimeNs);

@@ -6,6 +6,7 @@ import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.Delegate;
 import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.Reply;
@@ -131,6 +132,17 @@ public final class Delegations {
         .toList();
   }
 
+  /** The changes without those that the log has skipped (P32). */
+  public static ApplyChanges executed(ApplyChanges asked, ApplyChangesReply logged) {
+    ApplyChanges.Builder executed = ApplyChanges.newBuilder();
+    for (int index = 0; index < asked.getChangesCount(); index++) {
+      if (!logged.getSkippedList().contains(index)) {
+        executed.addChanges(asked.getChanges(index));
+      }
+    }
+    return executed.build();
+  }
+
   /** The replica set of the file that a change makes: the mount has chosen it already (P22). */
   public static long setOf(ApplyChanges.Change change, long firstOfVolume) {
     return change.getSet() == 0 ? firstOfVolume : change.getSet();
@@ -159,7 +171,7 @@ public final class Delegations {
     }
     long newest = before == null ? id : Math.max(id, before.getId());
     byte[] key = Keys.of(Tables.DELEGATION, directory);
-    // The rest of the row belongs to ForeignWriters.
+    // The rest of the row belongs to SeenNames.
     byte[] row = before == null ? new byte[2 * Long.BYTES] : state.get(key).clone();
     state.put(key, ByteBuffer.wrap(row).putLong(session).putLong(newest).array());
     state.put(Keys.of(Tables.DELEGATED_TO, session, directory), Keys.numbers(newest));

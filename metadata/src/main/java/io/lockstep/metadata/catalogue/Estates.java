@@ -71,6 +71,7 @@ final class Estates {
         .setTenure(estate.getTenure())
         .setInherited(estate.getSession())
         .setLate(true)
+        .addAllDropped(estate.getDroppedList())
         .build();
   }
 

@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.VolumeInodes;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.Reply;
@@ -73,6 +74,8 @@ public final class Levels {
     if (reachesFourth) {
       SnapshotSurvival.onUpgrade(state);
     }
+    // A new cluster has no inodes, so its index is complete at once.
+    VolumeInodes.index(state, 0);
     return Replies.OK;
   }
 

@@ -10,6 +10,7 @@ import io.lockstep.metadata.namespace.Collected;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.namespace.Stamp;
+import io.lockstep.metadata.namespace.VolumeInodes;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdoptObjects;
@@ -95,6 +96,13 @@ public final class MasterState {
     return replies;
   }
 
+  /**
+   * Whether the value of this row is a stored answer, which another version may word differently.
+   */
+  public static boolean mayDifferByVersion(byte[] key) {
+    return key[0] == Tables.ANSWER;
+  }
+
   /** Executes a session's operation exactly once (P11). */
   private Reply once(KvTransaction state, LogOperation operation, long index) {
     long session = operation.getSession();
@@ -122,7 +130,7 @@ public final class MasterState {
       case OPEN_SESSION -> sessions.open(state, operation.getOpenSession(), nowNs);
       case END_SESSION -> sessions.end(state, operation.getEndSession(), nowNs);
       case SET_TENURE -> Estates.setTenure(state, operation.getSetTenure());
-      case NOTE_WRITER -> ForeignWriters.note(state, operation.getNoteWriter());
+      case NOTE_WRITER -> SeenNames.note(state, operation.getNoteWriter());
       case RECORD_EVENTS -> EventOperations.record(state, operation.getRecordEvents(), nowNs);
       case CHANGE_SET -> changeSet(state, operation.getChangeSet());
       case REGISTER_DAEMON -> registerDaemon(state, operation.getRegisterDaemon(), index);
@@ -149,6 +157,10 @@ public final class MasterState {
       case RETIRE_VOLUME -> volumes.retire(state, operation.getRetireVolume());
       case REMOVE_VOLUME -> volumes.remove(state, operation.getRemoveVolume());
       case COLLECT_INODES -> collect(state, operation.getCollectInodes(), nowNs);
+      case INDEX_INODES -> {
+        VolumeInodes.index(state, operation.getIndexInodes().getRowsMax());
+        yield Replies.OK;
+      }
       case CONFIRM_DEAD -> confirmDead(state, operation.getConfirmDead());
       case WAKE_DEAD -> wakeDead(state, operation.getWakeDead());
       case ADOPT_OBJECTS -> adoptObjects(state, operation.getAdoptObjects(), nowNs);
@@ -211,7 +223,7 @@ public final class MasterState {
             snapshots.keeping(state, changed),
             request,
             new Stamp(operation.getWallTimeNs(), operation.getSet()));
-    DelegationOperations.onPassed(state, met, request, reply);
+    delegations.onPassed(state, met, request, reply);
     return reply;
   }
 

@@ -5,7 +5,8 @@ import io.lockstep.metadata.kv.StoredLevel;
 
 /**
  * The tables of the catalogue in the store: first bytes of {@link Keys}. The catalogue has what is
- * above 0x80, and the namespace what is below. The log has the key of the one byte 0x8f. Immutable.
+ * above 0x80, and the namespace what is below. The log has the one-byte keys 0x8f and 0xfe.
+ * Immutable.
  */
 final class Tables {
   static final byte VOLUME = (byte) 0x81; // volume -> VolumeRecord
@@ -24,7 +25,7 @@ final class Tables {
   static final byte HEAL_RATE = (byte) 0x8e; // -> u64, bytes in a second
   static final byte SNAPSHOTS = (byte) 0x8f; // volume -> VolumeSnapshotsRecord
 
-  static final byte DELEGATION = (byte) 0x90; // directory -> session, id, files
+  static final byte DELEGATION = (byte) 0x90; // directory -> session, id, SeenNames
   static final byte DELEGATED_TO = (byte) 0x91; // session, directory -> id
   static final byte DELEGATE = (byte) 0x92; // session -> delegations, next inode, end of its inodes
   static final byte ESTATE = (byte) 0x93; // session -> SessionRecord

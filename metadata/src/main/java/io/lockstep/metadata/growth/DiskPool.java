@@ -47,6 +47,7 @@ public final class DiskPool {
   private final Map<UUID, Disk> disks;
   private final List<Disk> usable;
   private final Set<UUID> inClass;
+  private final Set<UUID> slow;
 
   public DiskPool(List<Disk> all) {
     this(all, daemon -> true);
@@ -56,10 +57,20 @@ public final class DiskPool {
    * As the volumes of one class see it, which may use the disks of the {@code admitted} daemons.
    */
   public DiskPool(List<Disk> all, Predicate<UUID> admitted) {
+    this(all, admitted, daemon -> false);
+  }
+
+  /** The same if some disks are {@linkplain SlowDisks slow}. */
+  public DiskPool(List<Disk> all, Predicate<UUID> admitted, Predicate<UUID> isSlow) {
+    this.slow = all.stream().map(Disk::daemon).filter(isSlow).collect(Collectors.toSet());
     this.inClass = all.stream().map(Disk::daemon).filter(admitted).collect(Collectors.toSet());
     this.disks = all.stream().collect(Collectors.toMap(Disk::daemon, disk -> disk));
     this.usable =
         all.stream().filter(disk -> disk.heard() && disk.stays() && isInClass(disk)).toList();
+  }
+
+  boolean isSlow(Disk disk) {
+    return slow.contains(disk.daemon());
   }
 
   boolean isInClass(Disk disk) {

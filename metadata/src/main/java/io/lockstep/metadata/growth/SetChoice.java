@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
@@ -52,6 +53,8 @@ public final class SetChoice {
   private enum Grade {
     /** It takes writes, and its disks have room. */
     ROOMY,
+    /** The same, but one of its disks is slow. */
+    SLOW,
     /** It takes writes, but other disks have much more room. */
     CROWDED,
     /** It takes writes, but has a replica outside the volume's class. */
@@ -150,9 +153,17 @@ public final class SetChoice {
    * @param mounts that may write to the volume
    */
   public Set<UUID> wanted(int mounts) {
+    Set<UUID> fast = wanted(mounts, pool::isSlow);
+    // If no set can do without a slow disk, full sets still need a successor.
+    return fast.isEmpty() && sets.stream().noneMatch(SetChoice::isSpare)
+        ? wanted(mounts, disk -> false)
+        : fast;
+  }
+
+  private Set<UUID> wanted(int mounts, Predicate<Disk> avoided) {
     Set<Disk> ready =
         sets.stream()
-            .filter(SetChoice::isSpare)
+            .filter(set -> isSpare(set) && set.disks().stream().noneMatch(avoided))
             .flatMap(set -> set.disks().stream())
             .collect(Collectors.toSet());
     if (ready.size() > (mounts - 1) * replicas || sets.size() >= SETS_MAX) {
@@ -165,7 +176,8 @@ public final class SetChoice {
                 disk ->
                     freeBytes(disk) >= NEW_SET_BYTES && disk.space().freeInodes() >= NEW_SET_INODES)
             .toList();
-    List<Disk> idle = roomy.stream().filter(disk -> !ready.contains(disk)).toList();
+    List<Disk> idle =
+        roomy.stream().filter(disk -> !ready.contains(disk) && !avoided.test(disk)).toList();
     return idle.stream().map(Disk::machine).distinct().count() < replicas
             || sharedZones(idle) > sharedZones(roomy)
         ? Set.of()
@@ -190,7 +202,9 @@ public final class SetChoice {
 
   private static boolean isSpare(Rated set) {
     return set.size() < SPARE_FROM
-        && (set.grade() == Grade.ROOMY || set.grade() == Grade.RETURNING);
+        && (set.grade() == Grade.ROOMY
+            || set.grade() == Grade.SLOW
+            || set.grade() == Grade.RETURNING);
   }
 
   /** The size at which a set leaves new files to others. */
@@ -217,6 +231,8 @@ public final class SetChoice {
       grade = returns ? Grade.RETURNING : Grade.AWAY;
     } else if (!disks.stream().allMatch(pool::isInClass)) {
       grade = Grade.MISPLACED;
+    } else if (roomy && disks.stream().anyMatch(pool::isSlow)) {
+      grade = Grade.SLOW;
     } else {
       grade = roomy ? Grade.ROOMY : Grade.CROWDED;
     }

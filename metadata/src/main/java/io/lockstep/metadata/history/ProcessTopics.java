@@ -6,6 +6,7 @@ import static io.lockstep.metadata.catalogue.EventTable.warning;
 import io.lockstep.core.ByteCounts;
 import io.lockstep.core.Phrases;
 import io.lockstep.metadata.catalogue.EventTable;
+import io.lockstep.metadata.growth.SlowDisks;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DiskInodes;
@@ -48,10 +49,12 @@ record ProcessTopics(Survey survey, Chronicle.Round round) {
       describeLife(disk, members.contains(id));
       if (daemon.getAlive()) {
         describeErrors(disk);
+        describeSpeed(disk);
         describeSpace(disk);
         describeBlocks(disk);
       } else {
-        Stream.of("/errors", "/space", "/blocks").forEach(topic -> round.keep(disk.key() + topic));
+        Stream.of("/errors", "/speed", "/space", "/blocks")
+            .forEach(topic -> round.keep(disk.key() + topic));
       }
     }
   }
@@ -80,6 +83,14 @@ record ProcessTopics(Survey survey, Chronicle.Round round) {
             name,
             master + " " + (health.hasDown() ? words(health.getDown()) : "does not answer")),
         notice("master-back", name, master + " is back"));
+    round.keep(key + "/mended");
+    if (health.getMendedMs() != 0) {
+      round
+          .fact(key + "/mended", Long.toString(health.getMendedMs()))
+          .setEvent(
+              warning(
+                  "master-mended", name, master + " has repaired itself: " + health.getMended()));
+    }
     round.keep(key + "/space");
     if (answers && health.getCapacityBytes() > 0) {
       round.condition(
@@ -178,6 +189,19 @@ record ProcessTopics(Survey survey, Chronicle.Round round) {
         disk.hasErrors() ? 1 : 0,
         disk.warning("disk-errors", "reports errors: " + disk.row().getDiskError()),
         null);
+  }
+
+  /** A daemon that has just started has not measured its disk yet. */
+  private void describeSpeed(Disk disk) {
+    String key = disk.key() + "/speed";
+    round.keep(key);
+    if (disk.row().getFlushUs() > 0 && survey.heardAll()) {
+      round.condition(
+          key,
+          disk.row().hasSlow() ? 1 : 0,
+          disk.warning("disk-slow", "is slow: " + SlowDisks.inWords(disk.row().getSlow())),
+          disk.notice("disk-keeps-up", "no longer counts as slow"));
+    }
   }
 
   private void describeSpace(Disk disk) {

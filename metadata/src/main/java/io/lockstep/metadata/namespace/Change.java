@@ -184,6 +184,9 @@ final class Change {
     for (Inode inode : inodes.values()) {
       if (inode.isChanged()) {
         transaction.put(KeyLayout.inode(inode.id()), inode.encode());
+        if (!usageBefore.containsKey(inode.id())) {
+          VolumeInodes.onCreated(transaction, inode);
+        }
         if (inode.layout().hasRest()) {
           // Here, because a clone and a revert also make such files.
           transaction.put(KeyLayout.cutFile(inode.id()), KeyLayout.NOTHING);

@@ -33,7 +33,7 @@ import java.util.Map;
  * <p>Confined to one operation of the log.
  */
 public final class Cloning {
-  /** The members make the copies of one step at the same time. */
+  /** Of large files, in one step. */
   private static final int COPIES_MAX = 16;
 
   private final KvTransaction state;
@@ -116,15 +116,16 @@ public final class Cloning {
         complete(new Rows(view).inode(copy.getFile()), copy.getTo());
       }
     }
+    CopyBudget budget = new CopyBudget(COPIES_MAX, step.getBatches());
     for (Inode former : inodes) {
       if (lacksTwin(former)) {
-        begin(former);
+        begin(former, budget);
       }
       // The cursor never passes a file without a whole copy, so the next step tries it again.
       if (copies.isEmpty()) {
         continueAt(KeyLayout.inode(former.id() + 1));
       }
-      if (copies.size() == COPIES_MAX || rowsLeft <= 0) {
+      if (budget.isSpent() || rowsLeft <= 0) {
         return;
       }
     }
@@ -175,7 +176,7 @@ public final class Cloning {
 
   // ---- twins
 
-  /** The inodes from the cursor on, also those of other volumes. */
+  /** The inodes from the cursor on, perhaps also those of other volumes. */
   private List<Inode> nextInodes() {
     List<Inode> inodes = new ArrayList<>();
     view.scan(
@@ -198,7 +199,7 @@ public final class Cloning {
   }
 
   /** Makes a twin, and gives up that of the try before. */
-  private void begin(Inode former) {
+  private void begin(Inode former, CopyBudget budget) {
     KeptObjectRecord before = twin(former.id());
     if (before != null) {
       KeptObjects.release(state, before, now);
@@ -221,6 +222,18 @@ public final class Cloning {
       copy.setLabel(Layouts.label(twin, setOfTwin(former), 0, former.layout()));
     }
     copies.add(copy.build());
+    budget.take(copy.build(), xattrBytes(former));
+  }
+
+  private long xattrBytes(Inode former) {
+    long[] bytes = {0};
+    view.scan(
+        KeyLayout.xattrs(former.id()),
+        (key, value) -> {
+          bytes[0] += key.length + value.length;
+          return true;
+        });
+    return bytes[0];
   }
 
   /**

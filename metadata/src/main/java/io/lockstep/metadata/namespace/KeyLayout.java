@@ -24,6 +24,8 @@ import java.nio.ByteBuffer;
  *   0c | inode                    -> KeptObjectRecord                  the same: see {@link Replacements}
  *   0d | volume | inode           -> KeptObjectRecord                  twins: see {@link Cloning}
  *   0e | inode                    -> ""                                may have a rest: see {@link Cutting}
+ *   0f | volume | inode           -> ""                                see {@link VolumeInodes}
+ *   10                            -> inode, or "" = none               from it on, 0f may lack inodes
  *   80 .. ff                         belong to the catalogue of the master
  * </pre>
  *
@@ -58,6 +60,8 @@ final class KeyLayout {
   static final byte REPLACEMENT = 0x0c;
   static final byte TWIN = 0x0d;
   static final byte CUT_FILE = 0x0e;
+  static final byte VOLUME_INDEX = 0x0f;
+  static final byte UNINDEXED = 0x10;
 
   static final byte[] NOTHING = {};
 
@@ -121,6 +125,18 @@ final class KeyLayout {
 
   static byte[] setIndexes(long set) {
     return Keys.of(SET_INDEX, set);
+  }
+
+  static byte[] volumeIndex(long volume, long inode) {
+    return Keys.of(VOLUME_INDEX, volume, inode);
+  }
+
+  static byte[] volumeIndexes(long volume) {
+    return Keys.of(VOLUME_INDEX, volume);
+  }
+
+  static byte[] unindexed() {
+    return Keys.of(UNINDEXED);
   }
 
   static byte[] usage(long volume) {

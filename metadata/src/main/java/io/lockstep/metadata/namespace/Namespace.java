@@ -363,7 +363,8 @@ public final class Namespace {
       List<SnapshotRecord> snapshots,
       long root,
       long nowNs) {
-    SnapshotView view = new SnapshotView(transaction, snapshots, clone.getSnapshot());
+    KvReader origin = VolumeInodes.of(transaction, new Rows(transaction).inode(root).volume());
+    SnapshotView view = new SnapshotView(origin, snapshots, clone.getSnapshot());
     return new Cloning(transaction, clone, view, root, Timestamps.ofWall(nowNs));
   }
 

@@ -74,6 +74,7 @@ final class Orphans {
     deleteAll(transaction, KeyLayout.xattrs(id));
     transaction.delete(KeyLayout.orphan(id));
     transaction.delete(KeyLayout.inode(id));
+    VolumeInodes.onDeleted(transaction, inode);
     if (inode.set() != 0) {
       transaction.delete(KeyLayout.setIndex(inode.set(), id));
     }

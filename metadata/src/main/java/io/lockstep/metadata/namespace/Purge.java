@@ -21,14 +21,15 @@ final class Purge {
   long step(long fromInode) {
     List<Inode> inodes = new ArrayList<>();
     long[] next = {0};
-    transaction.scan(
-        KeyLayout.inode(fromInode),
-        Keys.endOf(KeyLayout.INODE),
-        (key, value) -> {
-          boolean full = inodes.size() == rowsLeft;
-          next[0] = full ? Keys.number(key, Keys.FIRST_ID) : 0;
-          return !full && inodes.add(Inode.decode(value));
-        });
+    VolumeInodes.of(transaction, volume)
+        .scan(
+            KeyLayout.inode(fromInode),
+            Keys.endOf(KeyLayout.INODE),
+            (key, value) -> {
+              boolean full = inodes.size() == rowsLeft;
+              next[0] = full ? Keys.number(key, Keys.FIRST_ID) : 0;
+              return !full && inodes.add(Inode.decode(value));
+            });
     for (Inode inode : inodes) {
       if (inode.volume() == volume && !remove(inode)) {
         return inode.id();
@@ -55,6 +56,7 @@ final class Purge {
       transaction.delete(KeyLayout.orphan(id));
       transaction.delete(KeyLayout.setIndex(inode.set(), id));
       transaction.delete(KeyLayout.inode(id));
+      VolumeInodes.onDeleted(transaction, inode);
       rowsLeft--;
     }
     return all;

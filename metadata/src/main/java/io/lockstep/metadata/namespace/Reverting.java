@@ -38,7 +38,7 @@ import java.util.function.Consumer;
  * <p>Confined to one operation of the log.
  */
 public final class Reverting {
-  /** The members make the copies of one step at the same time. */
+  /** Of large files or their pieces, in one step. */
   private static final int COPIES_MAX = 8;
 
   private final KvTransaction state;
@@ -120,16 +120,17 @@ public final class Reverting {
       return;
     }
     List<byte[]> keys = view.changedKeys(revert.getCursor().toByteArray(), rowsLeft);
+    CopyBudget budget = new CopyBudget(COPIES_MAX, step.getBatches());
     for (byte[] key : keys) {
       long id = owner(key);
-      if (copies.size() < COPIES_MAX && !copies.containsKey(id) && replacements.isMissing(id)) {
+      if (!budget.isSpent() && !copies.containsKey(id) && replacements.isMissing(id)) {
         Rows former = new Rows(view);
         Inode file = former.fileOf(former.inode(id));
         if (file.hasLayout()) {
           revert.setLargeFile(file.id());
           return;
         }
-        beginCopy(id);
+        beginCopy(id, budget);
       }
       // The cursor never passes a file without a whole copy, so the next step tries it again.
       if (copies.isEmpty()) {
@@ -173,12 +174,13 @@ public final class Reverting {
     copies.put(piece, copy.build());
   }
 
-  private void beginCopy(long file) {
+  private void beginCopy(long file, CopyBudget budget) {
     FileCopy copy = replacements.begin(file);
     if (copy.getSize() == 0) {
       complete(copy);
     } else {
       copies.put(file, copy);
+      budget.take(copy, 0);
     }
   }
 
@@ -192,7 +194,8 @@ public final class Reverting {
 
   private void drop() {
     byte[] from = KeyLayout.inode(Math.max(revert.getSnapshot(), cursorInode()));
-    List<byte[]> inodes = keys(state, from, Keys.endOf(KeyLayout.INODE), rowsLeft);
+    List<byte[]> inodes =
+        keys(VolumeInodes.of(state, volume), from, Keys.endOf(KeyLayout.INODE), rowsLeft);
     // Not "until none is left": other volumes may get new inodes between any two steps.
     boolean last = inodes.size() < rowsLeft;
     for (byte[] key : inodes) {

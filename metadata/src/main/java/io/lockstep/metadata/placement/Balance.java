@@ -75,8 +75,8 @@ final class Balance {
 
   private Move counted(Move move) {
     movable.remove(move.set().id());
-    layout.onGoing(move.from().daemon(), layout.bytes(move.set()));
-    layout.onComing(move.to().daemon(), layout.bytes(move.set()));
+    layout.onGoing(move.from().daemon(), move.set());
+    layout.onComing(move.to().daemon(), move.set());
     return move;
   }
 
@@ -96,6 +96,7 @@ final class Balance {
         .min(
             Comparator.comparingLong(
                     (Move move) -> move.to().place().inItsZone(others(set, move.from())))
+                .thenComparing(move -> !layout.hasKin(move.to().daemon(), set))
                 .thenComparingDouble(move -> layout.fillWith(move.to(), set)));
   }
 
@@ -123,11 +124,15 @@ final class Balance {
         .filter(to -> layout.fillWith(to, set) < SetChoice.CROWDED)
         .min(
             Comparator.comparingLong((Disk to) -> to.place().inItsZone(others))
+                .thenComparing(to -> !layout.hasKin(to.daemon(), set))
                 .thenComparingDouble(to -> layout.fillWith(to, set)))
         .map(to -> new Move(set, from, to));
   }
 
-  /** The largest replica of the disk that the emptiest possible target can take. */
+  /**
+   * The largest replica of the disk that the emptiest possible target can take. No replica leaves
+   * its kin for that: it would take more room than it frees.
+   */
   private @Nullable Move relieve(Disk from, List<Disk> targets) {
     double fill = layout.fill(from);
     for (Disk to : targets) {
@@ -140,7 +145,8 @@ final class Balance {
         if (layout.bytes(set) > (largest == null ? 0 : layout.bytes(largest))
             && movable.contains(set.id())
             && set.belongsOn(to.place())
-            && narrows(gap, layout.bytes(set), from, to)
+            && narrows(gap, set, from, to)
+            && (layout.hasKin(to.daemon(), set) || !layout.hasKin(from.daemon(), set))
             && staysSpread(set, from, to)) {
           largest = set;
         }
@@ -152,10 +158,10 @@ final class Balance {
     return null;
   }
 
-  private static boolean narrows(double gap, long bytes, Disk from, Disk to) {
-    double rise = (double) bytes / to.sizeBytes();
-    double fall = (double) bytes / from.sizeBytes();
-    return rise < gap && rise + fall <= OVERSHOOT * gap;
+  private boolean narrows(double gap, PlacedSet set, Disk from, Disk to) {
+    double rise = (double) layout.bytesOn(to.daemon(), set) / to.sizeBytes();
+    double fall = (double) layout.bytesOn(from.daemon(), set) / from.sizeBytes();
+    return fall > 0 && rise < gap && rise + fall <= OVERSHOOT * gap;
   }
 
   private boolean staysSpread(PlacedSet set, Disk from, Disk to) {

@@ -8,8 +8,8 @@ import java.util.UUID;
  * A storage daemon with what it last reported about its disk. Immutable.
  *
  * @param usedBytes by all files on the disk, also those of other programs
- * @param suspect it has failed lately or has few inodes left, so it gets a replica only if no other
- *     disk can
+ * @param suspect it is slow, has failed lately or has few inodes left, so it gets a replica only if
+ *     no other disk can
  * @param replicas by set
  * @param failed its daemon has reported that the disk fails or hangs
  */
@@ -31,6 +31,8 @@ public record Disk(
    * @param stalled its heal keeps failing
    * @param incomplete it lacks objects that it could not heal (I14)
    * @param scrubbed what its scrubs have found
+   * @param kin the same set for the replicas on this disk that share layers; 0 = it shares none
+   * @param commonBytes the part of {@code bytes} that it has in common with those
    */
   public record Replica(
       long epoch,
@@ -38,8 +40,20 @@ public record Disk(
       boolean lost,
       boolean stalled,
       boolean incomplete,
-      Scrubbed scrubbed) {
+      Scrubbed scrubbed,
+      long kin,
+      long commonBytes) {
     static final Replica NONE = new Replica(0, 0, false, false, false);
+
+    public Replica(
+        long epoch,
+        long bytes,
+        boolean lost,
+        boolean stalled,
+        boolean incomplete,
+        Scrubbed scrubbed) {
+      this(epoch, bytes, lost, stalled, incomplete, scrubbed, 0, 0);
+    }
 
     public Replica(long epoch, long bytes, boolean lost, boolean stalled, boolean incomplete) {
       this(epoch, bytes, lost, stalled, incomplete, Scrubbed.UNKNOWN);

@@ -143,12 +143,12 @@ public final class Planner {
         Route route = moves.get(set.id());
         if (route != null && goesOn(set, route)) {
           routes.put(set.id(), route);
-          layout.onGoing(route.from(), layout.bytes(set));
+          layout.onGoing(route.from(), set);
         } else {
           takeSlots(set);
         }
         if (isJoining(set)) {
-          layout.onComing(joining.get(set.id()), layout.bytes(set));
+          layout.onComing(joining.get(set.id()), set);
         }
       }
       layout.sets().stream()
@@ -239,20 +239,20 @@ public final class Planner {
           calm = false;
           return PlacementRules.KEEP;
         }
-        layout.onComing(join.place().daemon(), layout.bytes(set));
+        layout.onComing(join.place().daemon(), set);
       }
       if (step instanceof Step.Leave leave) {
         // Otherwise all sets of a volume that gets fewer replicas would stay on the same disk.
         leave.members().stream()
             .filter(member -> !leaving.contains(member.daemon()))
-            .forEach(member -> layout.onGoing(member.daemon(), layout.bytes(set)));
+            .forEach(member -> layout.onGoing(member.daemon(), set));
         return guarded(set, leave);
       }
       return step;
     }
 
     private boolean fits(PlacedSet set, Place place) {
-      return layout.roomBytes(layout.disk(place.daemon())) > layout.bytes(set)
+      return layout.roomBytes(layout.disk(place.daemon())) > layout.bytesOn(place.daemon(), set)
           && (set.belongsOn(place) || lacksCopy(set));
     }
 

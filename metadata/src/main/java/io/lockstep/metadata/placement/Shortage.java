@@ -4,6 +4,7 @@ import io.lockstep.metadata.catalogue.PlacementRules.Place;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.function.Predicate;
 
 /**
@@ -16,6 +17,9 @@ import java.util.function.Predicate;
  */
 public record Shortage(int replicas, long bytes, boolean needsMachine) {
   public static final Shortage NONE = new Shortage(0, 0, false);
+
+  /** Stands for the disks that an operator would have to add. */
+  private static final UUID ELSEWHERE = new UUID(-1, -1);
 
   /**
    * @param layout as it would be with the order; this uses it up
@@ -54,9 +58,12 @@ public record Shortage(int replicas, long bytes, boolean needsMachine) {
                 .map(Place::host)
                 .distinct()
                 .count();
-        return new Shortage(missing, missing * layout.bytes(set), machines < missing);
+        long bytes = layout.bytesOn(ELSEWHERE, set);
+        // Its kin would follow it to the disk that is missing.
+        layout.onComing(ELSEWHERE, set);
+        return new Shortage(missing, missing * bytes, machines < missing);
       }
-      layout.onComing(target.get().daemon(), layout.bytes(set));
+      layout.onComing(target.get().daemon(), set);
       taken.add(target.get().place());
     }
     return NONE;

@@ -1,5 +1,7 @@
 package io.lockstep.metadata.raft;
 
+import io.lockstep.metadata.store.StoreChecks;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -11,6 +13,21 @@ record Checkpoint(Path path, TermIndex termIndex) implements SnapshotInfo {
   @Override
   public TermIndex getTermIndex() {
     return termIndex;
+  }
+
+  /** Fails unless this is the state after its entry. Does not read the blocks of table files. */
+  void checkStructure() throws IOException {
+    TermIndex found = LastEntry.of(path);
+    if (!termIndex.equals(found)) {
+      throw StoreChecks.unreadable(
+          path, new IOException("the checkpoint " + termIndex + " contains the state " + found));
+    }
+  }
+
+  /** The same, and reads every block. */
+  void checkAll() throws IOException {
+    checkStructure();
+    StoreChecks.checkAll(path);
   }
 
   /** Ratis sends no files: a master that is behind copies them itself. */

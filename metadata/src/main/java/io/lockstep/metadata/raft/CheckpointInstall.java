@@ -6,6 +6,7 @@ import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.RetryPause;
 import io.lockstep.metadata.store.Generations;
+import io.lockstep.metadata.store.MasterDamage;
 import io.lockstep.metadata.store.RocksKvStore;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.message.OpenCheckpointReply;
@@ -131,7 +132,13 @@ final class CheckpointInstall implements AutoCloseable {
       }
       newest = checkpoints.newest();
     }
-    Path directory = checkpoints.stores().copy(newest);
+    Path directory;
+    try {
+      directory = checkpoints.stores().copy(newest);
+    } catch (MasterDamage e) {
+      checkpoints.health().onFailure(e);
+      throw e;
+    }
     try {
       steps.at(InstallSteps.Step.COPIED);
       discard(prepared.getAndSet(RocksKvStore.open(directory)));
@@ -157,11 +164,6 @@ final class CheckpointInstall implements AutoCloseable {
       return false;
     }
     TermIndex named = TermIndex.valueOf(manifest.getTerm(), manifest.getIndex());
-    TermIndex found = LastEntry.of(partial);
-    if (!named.equals(found) || named.getIndex() < minIndex) {
-      DurableFiles.deleteTree(partial);
-      throw new IOException("the checkpoint " + named + " contains the state " + found);
-    }
     steps.at(InstallSteps.Step.PULLED);
     checkpoints.place(partial, named);
     steps.at(InstallSteps.Step.PLACED);

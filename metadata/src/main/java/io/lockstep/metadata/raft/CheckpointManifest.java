@@ -2,6 +2,7 @@ package io.lockstep.metadata.raft;
 
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.store.StoreChecks;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CheckpointFile;
 import io.lockstep.wire.message.OpenCheckpointReply;
@@ -12,7 +13,8 @@ import java.util.List;
 
 /**
  * Computes the sizes and checksums of a checkpoint's files, in steps: reading a large one takes
- * minutes. Confined to the agent of the {@link CheckpointServer}.
+ * minutes. Each file must pass RocksDB's own checksums, or ours would vouch for damage. Confined to
+ * the agent of the {@link CheckpointServer}.
  */
 final class CheckpointManifest {
   static final long STEP_BYTES = 64 << 20;
@@ -22,6 +24,7 @@ final class CheckpointManifest {
   private final OpenCheckpointReply.Builder manifest;
 
   CheckpointManifest(Checkpoint checkpoint) throws IOException {
+    checkpoint.checkStructure();
     this.checkpoint = checkpoint;
     this.files = DurableFiles.list(checkpoint.path());
     this.manifest =
@@ -38,10 +41,23 @@ final class CheckpointManifest {
   void step() throws IOException {
     long bytes = 0;
     while (!isWhole() && bytes < STEP_BYTES) {
-      CheckpointFile file = CheckpointFiles.describeFile(files.get(manifest.getFilesCount()));
+      CheckpointFile file = describe(files.get(manifest.getFilesCount()));
       manifest.addFiles(file);
       bytes += file.getSize();
     }
+  }
+
+  private CheckpointFile describe(Path file) throws IOException {
+    CheckpointFile described;
+    try {
+      described = CheckpointFiles.describeFile(file);
+    } catch (IOException e) {
+      throw StoreChecks.unreadable(checkpoint.path(), e);
+    }
+    if (StoreChecks.isTable(file)) {
+      StoreChecks.checkTable(file);
+    }
+    return described;
   }
 
   boolean isWhole() {

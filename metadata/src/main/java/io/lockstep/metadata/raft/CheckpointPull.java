@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.raft.InstallSteps.Step;
+import io.lockstep.metadata.store.MasterDamage;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.message.CheckpointFile;
@@ -18,6 +19,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import org.apache.ratis.server.protocol.TermIndex;
 
 /**
  * Copies the newest checkpoint of another master into a directory.
@@ -76,7 +78,22 @@ final class CheckpointPull {
       pull(file);
     }
     DurableFiles.sync(target);
+    check(TermIndex.valueOf(manifest.getTerm(), manifest.getIndex()), minIndex);
     return manifest;
+  }
+
+  /** Masters before version 0.5 hand out damaged checkpoints, too. */
+  private void check(TermIndex named, long minIndex) throws IOException {
+    if (named.getIndex() < minIndex) {
+      throw new IOException("the checkpoint " + named + " lacks entry " + minIndex);
+    }
+    try {
+      new Checkpoint(target, named).checkAll();
+    } catch (MasterDamage e) {
+      DurableFiles.deleteTree(target);
+      // The state of this master is not to blame.
+      throw new IOException("the copy is of no use: " + e.getMessage(), e.getCause());
+    }
   }
 
   private void deleteOthers() throws IOException {

@@ -53,6 +53,12 @@ public final class CheckpointServer implements RequestHandler {
   private boolean awaited;
 
   /**
+   * Whether a reader has begun to copy. The next one gets a new manifest: the files may have rotted
+   * since.
+   */
+  private boolean wasRead;
+
+  /**
    * @param takeCheckpoint starts taking a checkpoint; its future completes when there is one
    */
   CheckpointServer(
@@ -124,7 +130,8 @@ public final class CheckpointServer implements RequestHandler {
       return;
     }
     try {
-      if (manifest == null || !manifest.checkpoint().equals(newest)) {
+      if (manifest == null || !manifest.checkpoint().equals(newest) || wasRead) {
+        wasRead = false;
         manifest = new CheckpointManifest(newest);
         readOn(manifest);
       }
@@ -133,6 +140,7 @@ public final class CheckpointServer implements RequestHandler {
       responder.reply(manifest.reply());
     } catch (IOException e) {
       awaited = false;
+      checkpoints.health().onFailure(e);
       responder.fail(ErrorCode.IO_ERROR, "cannot read a checkpoint: " + IoReason.withFile(e));
     }
   }
@@ -168,6 +176,7 @@ public final class CheckpointServer implements RequestHandler {
       responder.fail(ErrorCode.NOT_FOUND, "this master no longer has the checkpoint " + at);
       return;
     }
+    wasRead = !awaited;
     Path file = checkpoint.resolve(request.getFile());
     try {
       responder.reply(Reply.getDefaultInstance(), part(file, request.getOffset(), length));

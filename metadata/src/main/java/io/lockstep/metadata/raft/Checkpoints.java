@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  * checkpoint-[term]-[index]/           complete copies (hard links), 16 hex digits each
  * tmp-install/                         what an install has copied so far: the next start keeps it
  * tmp-.../                             unfinished or no longer needed: removed at the next start
+ * scrubbed, outvoted                   see {@link StateScrub} and {@link StateRepair}
  * </pre>
  *
  * <p>A checkpoint that somebody reads is pinned, and not deleted. Guarded by its own lock.
@@ -41,6 +42,7 @@ final class Checkpoints implements StateMachineStorage {
 
   private final Path directory;
   private final LiveStores stores;
+  private final StateHealth health = new StateHealth();
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
@@ -74,6 +76,20 @@ final class Checkpoints implements StateMachineStorage {
     return stores;
   }
 
+  StateHealth health() {
+    return health;
+  }
+
+  /** All checkpoints, the newest first. */
+  List<Checkpoint> list() {
+    lock.lock();
+    try {
+      return List.copyOf(all.descendingMap().values());
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** A directory for unfinished work, which is deleted at the next start. */
   Path temporary(String name) {
     return directory.resolve("tmp-" + name);
@@ -88,13 +104,21 @@ final class Checkpoints implements StateMachineStorage {
   void take(RocksKvStore store, TermIndex applied) throws IOException {
     Path temporary = temporary(name(applied));
     DurableFiles.deleteTree(temporary);
-    store.checkpoint(temporary);
+    try {
+      store.checkpoint(temporary);
+      // It has a copy of the MANIFEST on the disk, and the log before it is about to be deleted.
+      new Checkpoint(temporary, applied).checkStructure();
+    } catch (IOException e) {
+      DurableFiles.deleteTree(temporary);
+      throw e;
+    }
     place(temporary, applied);
     failure = null;
   }
 
   void onFailed(IOException reason) {
     failure = reason;
+    health.onFailure(reason);
   }
 
   /** Why the last checkpoint could not be taken; null if it was. */
@@ -104,7 +128,7 @@ final class Checkpoints implements StateMachineStorage {
 
   /** Makes the complete and synced directory {@code complete} the checkpoint of {@code at}. */
   void place(Path complete, TermIndex at) throws IOException {
-    Path target = directory.resolve(name(at));
+    Path target = pathOf(at);
     if (Files.exists(target)) {
       // Both are the state after the same entry of the log.
       DurableFiles.deleteTree(complete);
@@ -117,6 +141,10 @@ final class Checkpoints implements StateMachineStorage {
     } finally {
       lock.unlock();
     }
+  }
+
+  Path pathOf(TermIndex at) {
+    return directory.resolve(name(at));
   }
 
   /** The newest checkpoint, or null. */

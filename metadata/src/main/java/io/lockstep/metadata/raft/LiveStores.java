@@ -10,6 +10,7 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -25,6 +26,9 @@ import org.apache.ratis.server.protocol.TermIndex;
  */
 final class LiveStores {
   private static final Pattern NAME = Pattern.compile("live(?:-([0-9]{1,18}))?");
+
+  /** Besides table files. RocksDB makes the other files anew, so damage in them does not matter. */
+  private static final Pattern NEEDED = Pattern.compile("CURRENT|MANIFEST-[0-9]+|[0-9]+\\.log");
 
   private final Path directory;
 
@@ -61,6 +65,7 @@ final class LiveStores {
 
   /** Copies a checkpoint into the directory of the next generation. Returns that directory. */
   Path copy(Checkpoint checkpoint) throws IOException {
+    checkpoint.checkStructure();
     NavigableMap<Long, Path> generations = generations();
     long number = generations.isEmpty() ? 0 : generations.lastKey() + 1;
     Path temporary = directory.resolve("tmp-live");
@@ -74,8 +79,18 @@ final class LiveStores {
 
   /** Whether {@code store} has not executed the entry {@code at}. */
   private static boolean isBehind(RocksKvStore store, TermIndex at) {
-    TermIndex applied = LastEntry.of(store);
-    return applied == null || applied.getIndex() < at.getIndex();
+    try {
+      TermIndex applied = LastEntry.of(store);
+      return applied == null || applied.getIndex() < at.getIndex();
+    } catch (RocksKvStore.StoreFailure e) {
+      store.close();
+      throw e;
+    }
+  }
+
+  /** The directory of the newest generation. */
+  Optional<Path> newest() throws IOException {
+    return Optional.ofNullable(generations().lastEntry()).map(Map.Entry::getValue);
   }
 
   private NavigableMap<Long, Path> generations() throws IOException {
@@ -90,7 +105,7 @@ final class LiveStores {
   }
 
   /** Copies a store. Table files never change, so they are linked. */
-  private static void link(Path from, Path to) throws IOException {
+  static void link(Path from, Path to) throws IOException {
     Files.walkFileTree(
         from,
         new SimpleFileVisitor<>() {
@@ -107,7 +122,7 @@ final class LiveStores {
             Path target = to.resolve(from.relativize(each));
             if (String.valueOf(each.getFileName()).endsWith(".sst")) {
               Files.createLink(target, each);
-            } else {
+            } else if (NEEDED.matcher(String.valueOf(each.getFileName())).matches()) {
               Files.copy(each, target);
             }
             return FileVisitResult.CONTINUE;

@@ -1,10 +1,13 @@
 package io.lockstep.metadata.raft;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.lockstep.core.DurableFiles;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.metadata.store.RocksKvStore;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -13,6 +16,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
@@ -40,7 +44,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LogRepair {
   private static final Pattern SEGMENT = Pattern.compile("log_(?:inprogress_)?(\\d+)(?:-\\d+)?");
-  private static final int HEADER_BYTES = 8;
+  private static final byte[] HEADER = "RaftLog1".getBytes(UTF_8);
+  private static final int HEADER_BYTES = HEADER.length;
+
+  /** Each entry begins with the tag of its term. */
+  private static final byte TERM_TAG = 8;
+
+  private static final byte UNREAD = -1;
+
   private static final int CRC_BYTES = 4;
   private static final int SECTOR_BYTES = 512;
 
@@ -48,7 +59,7 @@ public final class LogRepair {
   private static final int ZEROS_MIN = 16;
 
   /** Any entry may have been executed. */
-  private static final long UNREADABLE = Long.MAX_VALUE;
+  static final long UNREADABLE = Long.MAX_VALUE;
 
   private static final byte[] ZEROS = new byte[SECTOR_BYTES];
 
@@ -77,23 +88,70 @@ public final class LogRepair {
     NavigableMap<Long, Path> segments = segments(directory);
     for (long first : segments.keySet()) {
       Path file = segments.get(first);
-      byte[] bytes = Files.readAllBytes(file);
-      int at = HEADER_BYTES;
-      long index = first;
-      while (isWhole(bytes, at)) {
-        at = end(bytes, at);
-        index++;
-      }
-      if (at < written(bytes)) {
+      Damage damage = find(file, read(file), first);
+      if (damage != null) {
         boolean isUnfinished =
-            first == segments.lastKey()
-                && hasUnwrittenSector(bytes, at)
+            damage.isUnfinished()
+                && first == segments.lastKey()
                 && readsState
-                && index > applied(directory);
-        return new Damage(index, file, at, isUnfinished, following(bytes, at));
+                && damage.index() > applied(directory);
+        return new Damage(
+            damage.index(), file, damage.position(), isUnfinished, damage.following());
       }
     }
     return null;
+  }
+
+  /** Whether a file below this directory is known to be damaged. */
+  static boolean hasDamage(Path raft) {
+    try {
+      for (Map.Entry<Long, Path> file : segments(raft).entrySet()) {
+        if (find(file.getValue(), read(file.getValue()), file.getKey()) != null) {
+          return true;
+        }
+      }
+      return false;
+    } catch (IOException | UncheckedIOException e) {
+      return false;
+    }
+  }
+
+  /** Judges one file by its bytes alone. */
+  static @Nullable Damage find(Path file, byte[] bytes, long first) {
+    if (!Arrays.equals(HEADER, Arrays.copyOf(bytes, HEADER_BYTES))) {
+      return new Damage(first, file, 0, beginsWithZeros(bytes, 0), following(bytes, 0));
+    }
+    int at = endOfRun(bytes, HEADER_BYTES);
+    return at >= written(bytes)
+        ? null
+        : new Damage(
+            first + wholeEntries(bytes, HEADER_BYTES),
+            file,
+            at,
+            hasUnwrittenSector(bytes, at),
+            following(bytes, at));
+  }
+
+  /** Whether zeros begin at the edge of a sector, right behind the last entry of a sound file. */
+  static boolean endsWithASector(byte[] bytes) {
+    int end = endOfRun(bytes, HEADER_BYTES);
+    return end < bytes.length && end % SECTOR_BYTES == 0;
+  }
+
+  /** Reads a file. From a sector that cannot be read on, it has bytes that pass no check. */
+  static byte[] read(Path file) throws IOException {
+    try (FileChannel channel = FileChannel.open(file)) {
+      ByteBuffer bytes = ByteBuffer.allocate(Math.toIntExact(channel.size()));
+      try {
+        int count;
+        do {
+          count = channel.read(bytes);
+        } while (count > 0);
+      } catch (IOException e) {
+        Arrays.fill(bytes.array(), bytes.position(), bytes.limit(), UNREAD);
+      }
+      return bytes.array();
+    }
   }
 
   /** Cuts the log before an unfinished entry. Returns the copy of the file as it was. */
@@ -103,14 +161,24 @@ public final class LogRepair {
       copy = directory.path().resolve("before-repair-" + damage.index() + "-" + again);
     }
     Files.copy(damage.file(), copy);
-    try (FileChannel kept = FileChannel.open(copy, StandardOpenOption.WRITE);
-        FileChannel log = FileChannel.open(damage.file(), StandardOpenOption.WRITE)) {
-      kept.force(true);
-      DurableFiles.sync(directory.path());
-      log.truncate(damage.position());
+    DurableFiles.sync(copy);
+    DurableFiles.sync(directory.path());
+    cutEnd(damage.file());
+    return copy;
+  }
+
+  /** Removes all behind the whole entries with which this file begins. */
+  static void cutEnd(Path file) throws IOException {
+    int end = endOfRun(Files.readAllBytes(file), HEADER_BYTES);
+    if (end == HEADER_BYTES) {
+      Files.delete(file);
+      DurableFiles.sync(file.getParent());
+      return;
+    }
+    try (FileChannel log = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      log.truncate(end);
       log.force(true);
     }
-    return copy;
   }
 
   /**
@@ -125,7 +193,7 @@ public final class LogRepair {
       Long next = segments.higherKey(first);
       if (next != null
           && file.endsWith("log_inprogress_" + first)
-          && wholeEntries(Files.readAllBytes(file), HEADER_BYTES) == next - first) {
+          && wholeEntries(read(file), HEADER_BYTES) == next - first) {
         DurableFiles.move(file, file.resolveSibling("log_" + first + "-" + (next - 1)));
       }
     }
@@ -133,11 +201,15 @@ public final class LogRepair {
 
   /** The files of the log by their first entry. */
   static NavigableMap<Long, Path> segments(MasterDirectory directory) throws IOException {
+    return segments(directory.raft());
+  }
+
+  static NavigableMap<Long, Path> segments(Path raft) throws IOException {
     NavigableMap<Long, Path> segments = new TreeMap<>();
-    if (Files.notExists(directory.raft())) {
+    if (Files.notExists(raft)) {
       return segments;
     }
-    try (Stream<Path> files = Files.find(directory.raft(), 3, (path, is) -> is.isRegularFile())) {
+    try (Stream<Path> files = Files.find(raft, 3, (path, is) -> is.isRegularFile())) {
       for (Path file : (Iterable<Path>) files::iterator) {
         Matcher name = SEGMENT.matcher(String.valueOf(file.getFileName()));
         if (name.matches()) {
@@ -150,9 +222,28 @@ public final class LogRepair {
 
   /** The entries of one file, up to the first that cannot be read. */
   static List<LogEntryProto> entries(Path file) throws IOException {
-    byte[] bytes = Files.readAllBytes(file);
+    return entries(read(file));
+  }
+
+  static List<LogEntryProto> entries(byte[] bytes) throws IOException {
+    return entries(bytes, HEADER_BYTES);
+  }
+
+  /** The entries of one file before and behind its damage. */
+  static List<LogEntryProto> salvage(Path file) throws IOException {
+    byte[] bytes = read(file);
+    List<LogEntryProto> entries = entries(bytes);
+    int next = nextWhole(bytes, endOfRun(bytes, HEADER_BYTES));
+    // A run that ends earlier could be a user's bytes within the damaged entry.
+    if (endOfRun(bytes, next) >= written(bytes)) {
+      entries.addAll(entries(bytes, next));
+    }
+    return entries;
+  }
+
+  private static List<LogEntryProto> entries(byte[] bytes, int from) throws IOException {
     List<LogEntryProto> entries = new ArrayList<>();
-    for (int at = HEADER_BYTES; isWhole(bytes, at); at = end(bytes, at)) {
+    for (int at = from; isWhole(bytes, at); at = end(bytes, at)) {
       entries.add(
           LogEntryProto.parseDelimitedFrom(new ByteArrayInputStream(bytes, at, bytes.length - at)));
     }
@@ -194,7 +285,47 @@ public final class LogRepair {
 
   /** Returns how many entries can be read behind the damaged one that begins here. */
   private static int following(byte[] bytes, int damaged) {
-    return wholeEntries(bytes, end(bytes, damaged));
+    return wholeEntries(bytes, nextWhole(bytes, damaged));
+  }
+
+  /** Searches for a whole entry, because the length of a damaged one may be wrong, too. */
+  private static int nextWhole(byte[] bytes, int damaged) {
+    int written = written(bytes);
+    for (int at = damaged + 1; at < written; at++) {
+      if (end(bytes, at) != 0 && firstTag(bytes, at) == TERM_TAG && isWhole(bytes, at)) {
+        return at;
+      }
+    }
+    return bytes.length;
+  }
+
+  private static byte firstTag(byte[] bytes, int entry) {
+    int at = entry;
+    while (bytes[at] < 0) {
+      at++;
+    }
+    return bytes[at + 1];
+  }
+
+  /** Returns where the whole entries that begin here end. */
+  private static int endOfRun(byte[] bytes, int from) {
+    int at = from;
+    while (isWhole(bytes, at)) {
+      at = end(bytes, at);
+    }
+    return at;
+  }
+
+  /** Whether entries fill the file up to the end of a sector, with no zeros behind them. */
+  private static boolean stoppedGrowing(byte[] bytes) {
+    return bytes.length % SECTOR_BYTES == 0
+        && bytes.length - written(bytes) < ZEROS_MIN
+        && bytes[bytes.length - 1] != UNREAD;
+  }
+
+  private static boolean beginsWithZeros(byte[] bytes, int from) {
+    int begun = Math.min(bytes.length, from + ZEROS_MIN);
+    return Arrays.mismatch(bytes, from, begun, ZEROS, 0, begun - from) < 0;
   }
 
   private static int wholeEntries(byte[] bytes, int from) {
@@ -212,8 +343,10 @@ public final class LogRepair {
     int to = end(bytes, from);
     if (to == 0) {
       // Its length cannot be read. No entry begins with zeros.
-      int begun = Math.min(bytes.length, from + ZEROS_MIN);
-      return Arrays.mismatch(bytes, from, begun, ZEROS, 0, begun - from) < 0;
+      return beginsWithZeros(bytes, from) || stoppedGrowing(bytes);
+    }
+    if (written(bytes) <= (to - 1) / SECTOR_BYTES * SECTOR_BYTES) {
+      return true;
     }
     for (int at = from; at < to; ) {
       int end = Math.min(to, (at / SECTOR_BYTES + 1) * SECTOR_BYTES);
@@ -231,7 +364,7 @@ public final class LogRepair {
   }
 
   /** The last entry that was executed. It was in the log for certain. */
-  private static long applied(MasterDirectory directory) {
+  static long applied(MasterDirectory directory) {
     try {
       Checkpoints checkpoints = new Checkpoints(directory.state());
       try (RocksKvStore store = checkpoints.stores().open(checkpoints.newest())) {

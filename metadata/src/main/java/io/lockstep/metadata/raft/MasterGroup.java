@@ -8,7 +8,6 @@ import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
-import io.lockstep.wire.message.InstallRow;
 import io.lockstep.wire.message.JoinMasters;
 import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.MasterHealth;
@@ -30,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.ClientId;
@@ -74,7 +74,7 @@ public final class MasterGroup implements RequestHandler {
   private final RaftServer.Division division;
   private final PeerTransport transport;
   private final CheckpointServer checkpoints;
-  private final InstallProgress install;
+  private final Consumer<ListMastersReply.Builder> ownState;
   private final long cluster;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
@@ -87,9 +87,9 @@ public final class MasterGroup implements RequestHandler {
       RaftServer.Division division,
       PeerTransport transport,
       CheckpointServer checkpoints,
-      InstallProgress install,
+      Consumer<ListMastersReply.Builder> ownState,
       long cluster) {
-    this.install = install;
+    this.ownState = ownState;
     this.checkpoints = checkpoints;
     this.server = server;
     this.division = division;
@@ -407,6 +407,7 @@ public final class MasterGroup implements RequestHandler {
             .setCluster(cluster)
             .setSelf(self())
             .setOldLog(oldLog())
+            .setLogEnd(division.getRaftLog().getNextIndex() - 1)
             .setApplied(division.getInfo().getLastAppliedIndex())
             .setLogStart(division.getRaftLog().getStartIndex());
     for (Master master : membership().masters()) {
@@ -418,10 +419,7 @@ public final class MasterGroup implements RequestHandler {
               .setLeads(master.name().equals(leader));
       Optional.ofNullable(health.get(master.name())).ifPresent(row::setHealth);
     }
-    InstallRow underWay = install.view().row();
-    if (underWay != null) {
-      rows.setInstall(underWay);
-    }
+    ownState.accept(rows);
     return Reply.newBuilder().setListMasters(rows).build();
   }
 

@@ -2,7 +2,6 @@ package io.lockstep.metadata.raft;
 
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.Clock;
-import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Shell;
@@ -19,7 +18,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -40,6 +38,7 @@ import org.apache.ratis.server.DivisionProperties;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,12 +62,17 @@ public final class MasterRaft implements ReplicatedLog {
   private final RaftPeerId self;
   private final AgentThread copies;
   private final AgentThread pace;
+  private final AgentThread checks;
+  private final StateScrub scrub;
+  private final StateWatch watch;
   private final CheckpointInstall install;
   private final ReplicatedState state;
   private final RaftServer server;
   private final MasterGroup masters;
   private final Witnesses witnesses;
   private final LogGuard guard;
+  private final LogCheck logCheck;
+  private final LogScrub logScrub;
   private volatile boolean atHighestLevel;
 
   /**
@@ -101,22 +105,29 @@ public final class MasterRaft implements ReplicatedLog {
     this.directory = directory;
     this.clock = clock;
     this.witnesses = events.witnesses();
-    this.group = RaftGroupId.valueOf(new UUID(0x6c6f636b73746570L, directory.cluster()));
+    this.group = RaftGroupId.valueOf(RaftSeals.groupId(directory.cluster()));
     this.self = RaftPeerId.valueOf(directory.master());
     Path stored = directory.raft().resolve(group.getUuid().toString());
-    DurableVote vote = new DurableVote(() -> DurableFiles.sync(stored.resolve("current")));
+    DurableVote vote = new DurableVote(this::syncVote);
     this.transport =
         new PeerTransport(
             directory.master(), peers, clock, ElectionBackoff.ELECTION_NS, options.seeds(), vote);
+    this.logCheck = LogCheck.ofFiles(directory);
+    this.logScrub = new LogScrub(directory, peers, events);
     boolean known = Files.isDirectory(stored);
     if (known) {
-      LogRepair.finishRenames(directory);
+      // Ratis would write into this file, which fails on a bad sector.
+      Files.deleteIfExists(stored.resolve("in_use.lock"));
       transport.onRestart();
     }
     boolean alone = !options.joins() && directory.others().isEmpty();
     // One that joins others has a vote only when the leader has added it.
     RaftPeer[] voters = alone ? new RaftPeer[] {RaftPeer.newBuilder().setId(self).build()} : NONE;
+    StateRepair.refuseOutvoted(directory);
     Checkpoints checkpoints = new Checkpoints(directory.state());
+    if (logCheck.passes()) {
+      StateRepair.dropCoveredLog(directory, checkpoints.newest());
+    }
     this.copies = new AgentThread("master-copies", clock, COPIES_WAITING_MAX, events::onFailure);
     this.pace = new AgentThread("master-backoff", clock, 1, events::onFailure);
     this.install =
@@ -146,7 +157,12 @@ public final class MasterRaft implements ReplicatedLog {
             state::position,
             why -> events.onFailure(OldLog.STOPS, why));
     transport.setGuard(guard);
-    state.whenOpened(() -> askDaemons(peers));
+    state.whenOpened(
+        () -> {
+          logCheck.compare(state.position().getApplied(), checkpoints.newest());
+          logCheck.refuseDamage();
+          askDaemons(peers);
+        });
     this.masters =
         new MasterGroup(
             server,
@@ -159,10 +175,20 @@ public final class MasterRaft implements ReplicatedLog {
                   return takeCheckpoint();
                 },
                 copies),
-            install.progress(),
+            state::describe,
             directory.cluster());
+    this.checks = new AgentThread("master-checks", clock, 1, events::onFailure);
+    this.scrub = new StateScrub(directory.state(), generations, checkpoints, checks);
+    this.watch = new StateWatch(directory.state(), masters, checkpoints, peers, checks, events);
     state.setMasters(all -> copies.schedule(0, () -> keepOthers(all)), transport::addressOf);
     state.limitLog(options.snapshotBytes(), () -> copies.schedule(0, this::shortenLog));
+  }
+
+  private void syncVote() throws IOException {
+    RaftStorageMetadata vote =
+        server.getDivision(group).getRaftStorage().getMetadataFile().getMetadata();
+    RaftSeals.of(directory.path(), directory.cluster())
+        .syncVote(vote.getTerm(), vote.getVotedFor().toString());
   }
 
   private void askDaemons(PeerDirectory peers) {
@@ -179,7 +205,7 @@ public final class MasterRaft implements ReplicatedLog {
     Map<String, String> others = new TreeMap<>(all);
     others.remove(self.toString());
     try {
-      if (!others.equals(directory.others())) {
+      if (!others.equals(directory.others()) && !(others.isEmpty() && directory.isCopying())) {
         directory.keepOthers(others);
       }
     } catch (IOException e) {
@@ -253,6 +279,9 @@ public final class MasterRaft implements ReplicatedLog {
     if (MasterDirectory.isOld(directory.path())) {
       throw OldLog.behind(directory.path().toAbsolutePath());
     }
+    if (logCheck.isDamaged()) {
+      logCheck.refuseDamage();
+    }
     copies.start();
     try {
       server.start();
@@ -263,8 +292,14 @@ public final class MasterRaft implements ReplicatedLog {
       }
       masters.onStarted();
       pace.start();
+      checks.start();
+      checks.schedule(0, scrub::start);
+      watch.askLater();
+      logScrub.lookLater(checks);
       adaptElections(server.getDivision(group).properties());
     } catch (RuntimeException e) {
+      // Ratis wraps a refusal by this check.
+      logCheck.refuseDamage();
       throw unreadable(e);
     }
   }
@@ -378,6 +413,7 @@ public final class MasterRaft implements ReplicatedLog {
   @Override
   public void close() throws IOException {
     state.expectClose();
+    checks.close();
     install.close();
     server.close();
     copies.close();

@@ -53,6 +53,8 @@ final class NextLeader {
   private static boolean hasCaughtUp(ListMastersReply said, String name, long applied) {
     return said.getSelf().equals(name)
         && !said.hasInstall()
+        && said.getMastersList().stream()
+            .noneMatch(row -> row.getMaster().equals(name) && row.getHealth().hasDown())
         && applied - said.getApplied() <= BEHIND_ENTRIES_MAX;
   }
 }

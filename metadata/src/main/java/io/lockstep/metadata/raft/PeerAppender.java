@@ -106,7 +106,19 @@ final class PeerAppender extends LogAppenderBase {
         reachable = true;
       }
       return moved;
-    } catch (InterruptedIOException | RaftLogIOException e) {
+    } catch (RaftLogIOException e) {
+      long next = getFollower().getNextIndex();
+      // A purge or the end of the lead may have overtaken the read.
+      if (!isRunning() || next < getRaftLog().getStartIndex()) {
+        throw e;
+      }
+      if (reachable) {
+        LOG.warn("the log cannot be read from entry {} on, so a checkpoint replaces it", next, e);
+        reachable = false;
+      }
+      ((ReplicatedState) getServer().getStateMachine()).replaceLog();
+      return false;
+    } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException e) {
       if (reachable) {

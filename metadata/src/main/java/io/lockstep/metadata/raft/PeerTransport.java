@@ -1,7 +1,9 @@
 package io.lockstep.metadata.raft;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.wire.LinkPadding;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
@@ -93,6 +95,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   private final LeaderLease lease;
   private final Votes votes;
   private final ElectionBackoff backoff = new ElectionBackoff();
+  private final LinkPadding<String> links = LinkPadding.forMasters();
   private final MasterAddresses addresses;
   private final DurableVote durable;
   private final Map<RaftPeerId, PeerAppender> appenders = new ConcurrentHashMap<>();
@@ -354,15 +357,18 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     RaftFrame frame = new RaftFrame(head, message);
     CompletableFuture<RaftFrame> answer = new CompletableFuture<>();
     long sentNs = clock.nowNs();
+    ByteString padding =
+        kind == Kind.APPEND_ENTRIES ? links.next(master, sentNs) : ByteString.EMPTY;
     peers
         .peer(address)
         .call(
-            Request.newBuilder().setRaftMessage(frame.sentHead()).build(),
+            Request.newBuilder().setRaftMessage(frame.sentHead()).setPadding(padding).build(),
             frame.sentPayload(),
             ElectionBackoff.TIMEOUT_MAX_NS,
             (reply, payload) -> {
               if (Replies.isOk(reply)) {
                 backoff.onDelay(clock.nowNs() - sentNs);
+                links.onAnswered(master, padding, clock.nowNs());
                 answer.complete(RaftFrame.of(reply.getRaftMessage(), payload));
               } else {
                 answer.completeExceptionally(new IOException(reply.getMessage()));
@@ -395,17 +401,18 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
       return;
     }
     try {
-      incoming.execute(() -> serve(frame, responder));
+      incoming.execute(() -> serve(frame, request.getPadding(), responder));
     } catch (RejectedExecutionException e) {
       responder.fail(ErrorCode.BUSY, "too many requests of other masters");
     }
   }
 
-  private void serve(RaftFrame frame, Responder responder) {
+  private void serve(RaftFrame frame, ByteString padding, Responder responder) {
     try {
       RaftFrame answer = answer(frame);
       responder.reply(
-          Reply.newBuilder().setRaftMessage(answer.sentHead()).build(), answer.sentPayload());
+          Reply.newBuilder().setRaftMessage(answer.sentHead()).setPadding(padding).build(),
+          answer.sentPayload());
     } catch (IOException | RuntimeException e) {
       responder.fail(ErrorCode.CLOSING, String.valueOf(e.getMessage()));
     }

@@ -10,16 +10,22 @@ import io.lockstep.metadata.catalogue.Lineage;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.store.Generations;
+import io.lockstep.metadata.store.MasterDamage;
+import io.lockstep.metadata.store.RocksKvStore;
+import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.LogPosition;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -42,6 +48,8 @@ import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
 import org.apache.ratis.util.LifeCycle;
+import org.apache.ratis.util.function.CheckedRunnable;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes the entries of the log on the store. Each entry is one batch, which also contains the
@@ -63,13 +71,15 @@ final class ReplicatedState extends BaseStateMachine {
   private final Path log;
   private final RaftEvents events;
   private final CheckpointInstall install;
+  private final StateDigest digest;
   private final LogRetention retention = new LogRetention();
   private final AtomicBoolean checkpointWanted = new AtomicBoolean();
   private long applied = -1;
   private boolean failed;
   private volatile DataApi segmentNames = DataApi.DEFAULT;
   private volatile boolean closing;
-  private volatile Runnable onOpened = () -> {};
+  private volatile CheckedRunnable<IOException> onOpened = () -> {};
+  private volatile @Nullable RaftSeals seals;
   private volatile LogPosition position = LogPosition.getDefaultInstance();
   private volatile Consumer<Map<String, String>> masters = all -> {};
   private volatile UnaryOperator<String> addresses = master -> "";
@@ -94,6 +104,7 @@ final class ReplicatedState extends BaseStateMachine {
     this.log = log;
     this.events = events;
     this.install = install;
+    this.digest = new StateDigest(checkpoints.health()::onFailure);
   }
 
   /**
@@ -108,7 +119,7 @@ final class ReplicatedState extends BaseStateMachine {
   }
 
   /** Sets what runs when the state can be read, and before Ratis begins an election. */
-  void whenOpened(Runnable task) {
+  void whenOpened(CheckedRunnable<IOException> task) {
     onOpened = task;
   }
 
@@ -134,6 +145,18 @@ final class ReplicatedState extends BaseStateMachine {
     Stream.concat(next.getPeersList().stream(), next.getListenersList().stream())
         .forEach(peer -> all.put(peer.getId().toStringUtf8(), peer.getAddress()));
     masters.accept(all);
+    try {
+      if (seals != null && Files.exists(seals.groupFile())) {
+        seals.onGroup(term, index, next);
+      }
+    } catch (IOException e) {
+      LOG.warn("the list of masters gets no checksum: {}", IoReason.withFile(e));
+    }
+  }
+
+  /** Asks for a checkpoint, after which Ratis deletes the log. Any thread. */
+  void replaceLog() {
+    askForCheckpoint.run();
   }
 
   /**
@@ -162,6 +185,7 @@ final class ReplicatedState extends BaseStateMachine {
       throws IOException {
     super.initialize(server, groupId, storage);
     segmentNames = new SegmentNames(storage.getStorageDir().getCurrentDir().toPath());
+    seals = new RaftSeals(storage.getStorageDir().getCurrentDir().toPath());
     open();
     onOpened.run();
   }
@@ -183,6 +207,7 @@ final class ReplicatedState extends BaseStateMachine {
     // A checkpoint may have skipped the entry that raised the level.
     try (KvStore.Snapshot state = generations.writable().snapshot()) {
       levelRecord.raise(new Catalogue(state).level());
+      digest.load(state);
     }
     TermIndex found = LastEntry.of(generations.writable());
     if (found != null) {
@@ -196,6 +221,12 @@ final class ReplicatedState extends BaseStateMachine {
     try (KvStore.Snapshot state = generations.writable().snapshot()) {
       position = Lineage.position(state, applied);
     }
+  }
+
+  /** Adds how this state is to a list of masters. Any thread. */
+  void describe(ListMastersReply.Builder self) {
+    checkpoints.health().describe(self.addAllDigests(digest.recent()));
+    Optional.ofNullable(install.progress().view().row()).ifPresent(self::setInstall);
   }
 
   /** What has been executed. Any thread. */
@@ -287,6 +318,7 @@ final class ReplicatedState extends BaseStateMachine {
         levelRecord.raise(new Catalogue(batch).level());
       }
       putApplied(batch, raftEntry.getTerm(), raftEntry.getIndex());
+      digest.maybeStep(batch, entry, raftEntry.getIndex());
       batch.commit();
     }
     applied = raftEntry.getIndex();
@@ -364,6 +396,10 @@ final class ReplicatedState extends BaseStateMachine {
     TermIndex at = getLastAppliedTermIndex();
     boolean wanted = checkpointWanted.getAndSet(false);
     boolean keepsLog = retention.keepsLog(install.nowNs(), checkpoints::newestBytes);
+    if (checkpoints.failure() instanceof MasterDamage) {
+      // Ratis would ask again after each entry.
+      return -1;
+    }
     if (at.getIndex() < 0 || failed || (keepsLog && !wanted)) {
       return -1;
     }
@@ -384,6 +420,10 @@ final class ReplicatedState extends BaseStateMachine {
     } catch (IOException e) {
       LOG.warn("cannot take a checkpoint: {}", IoReason.withFile(e));
       checkpoints.onFailed(e);
+      return -1;
+    } catch (RocksKvStore.StoreFailure e) {
+      failed = true;
+      events.onFailure("a checkpoint", e);
       return -1;
     }
   }
@@ -425,13 +465,24 @@ final class ReplicatedState extends BaseStateMachine {
           "the other masters have removed this one",
           new IOException("if it is started again, it joins them again"));
     } else {
-      events.onFailure("the Raft server stopped by itself", new IOException(role.toString()));
+      // Ratis names no cause, also if it cannot read an entry back.
+      events.onFailure(
+          "the Raft server stopped by itself",
+          LogRepair.hasDamage(log)
+              ? MasterDamage.ofLog("the log in " + log + " cannot be read", null)
+              : new IOException(role.toString()));
     }
   }
 
   @Override
   public void notifyLogFailed(Throwable cause, LogEntryProto failedEntry) {
-    events.onFailure("cannot write the Raft log", cause);
+    // A write into a part of a bad sector fails, too.
+    boolean ofSector =
+        Stream.iterate(cause, Objects::nonNull, Throwable::getCause)
+            .anyMatch(each -> String.valueOf(each.getMessage()).contains("Input/output error"));
+    events.onFailure(
+        "cannot write the Raft log",
+        ofSector ? MasterDamage.ofLog("the log in " + log + " has an I/O error", cause) : cause);
   }
 
   @Override

@@ -1,7 +1,9 @@
 package io.lockstep.metadata.raft;
 
 import io.lockstep.metadata.kv.KvStore;
+import io.lockstep.metadata.store.MasterDamage;
 import io.lockstep.metadata.store.RocksKvStore;
+import io.lockstep.metadata.store.StoreChecks;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Consumer;
@@ -13,6 +15,35 @@ public final class RestoredState {
   private static final long TERM = 0;
 
   private RestoredState() {}
+
+  /**
+   * Fails unless the files of a backup are the sound state after this entry. Before version 0.5,
+   * masters did not check that.
+   *
+   * @param acceptsDamage whether blocks may be bad. They give no wrong row, unlike a hole.
+   */
+  public static void check(Path store, long term, long index, boolean acceptsDamage)
+      throws IOException {
+    try {
+      new Checkpoint(store, TermIndex.valueOf(term, index)).checkStructure();
+      if (!acceptsDamage) {
+        checkBlocks(store);
+      }
+    } catch (MasterDamage e) {
+      throw new IOException(
+          "the backup was taken of damaged metadata, so restore another one: " + e.getMessage(), e);
+    }
+  }
+
+  /** Fails if a block is bad, and names the last resort. */
+  static void checkBlocks(Path store) throws IOException {
+    try {
+      StoreChecks.checkAll(store);
+    } catch (MasterDamage e) {
+      throw MasterDamage.ofState(
+          e.getMessage() + "; if you have no sound copy, add --accept-damage", e);
+    }
+  }
 
   /**
    * Writes a checkpoint. The log of the new master begins behind it.

@@ -6,6 +6,7 @@ import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.metadata.store.RocksKvStore;
+import io.lockstep.metadata.store.StoreChecks;
 import io.lockstep.wire.message.LogOperation;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,7 +49,13 @@ public final class StoppedLog {
    * them.
    */
   public static End read(MasterDirectory source, Path target) throws IOException {
-    Path newest = newestStore(source);
+    return read(source, target, /* acceptsDamage= */ false);
+  }
+
+  /** Internal. With {@code acceptsDamage}, the store may have bad blocks. */
+  public static End read(MasterDirectory source, Path target, boolean acceptsDamage)
+      throws IOException {
+    Path newest = newestStore(source, acceptsDamage);
     Files.createDirectories(target);
     for (Path file : DurableFiles.list(newest)) {
       Files.copy(file, target.resolve(String.valueOf(file.getFileName())));
@@ -62,12 +69,17 @@ public final class StoppedLog {
   }
 
   /** The live store; or a checkpoint, after a restore or an interrupted install. */
-  private static Path newestStore(MasterDirectory source) throws IOException {
+  private static Path newestStore(MasterDirectory source, boolean acceptsDamage)
+      throws IOException {
     NavigableMap<Long, Path> stores = new TreeMap<>();
     IOException failure = new IOException(source.state() + " has no metadata");
     for (Path store : DurableFiles.list(source.state())) {
-      if (!String.valueOf(store.getFileName()).startsWith("tmp-")) {
+      if (Files.isDirectory(store) && !String.valueOf(store.getFileName()).startsWith("tmp-")) {
         try {
+          StoreChecks.checkStructure(store);
+          if (!acceptsDamage) {
+            RestoredState.checkBlocks(store);
+          }
           TermIndex last = LastEntry.of(store);
           stores.put(last == null ? -1 : last.getIndex(), store);
         } catch (IOException e) {
@@ -85,7 +97,7 @@ public final class StoppedLog {
   private End replay(MasterDirectory source) throws IOException {
     long lastIndex = -1;
     for (Path file : LogRepair.segments(source).values()) {
-      for (LogEntryProto entry : LogRepair.entries(file)) {
+      for (LogEntryProto entry : LogRepair.salvage(file)) {
         lastIndex = entry.getIndex();
         // An interrupted install can leave entries of an older term behind the checkpoint.
         if (lastIndex == applied.getIndex() + 1 && entry.getTerm() >= applied.getTerm()) {
@@ -99,7 +111,8 @@ public final class StoppedLog {
       }
     }
     LogRepair.Damage damage = LogRepair.find(source, false);
-    return new End(applied.getIndex(), timeNs, lastIndex <= applied.getIndex() && damage == null);
+    boolean endIsKnown = damage == null || damage.index() < lastIndex;
+    return new End(applied.getIndex(), timeNs, lastIndex <= applied.getIndex() && endIsKnown);
   }
 
   private void execute(LogEntryProto entry) throws IOException {

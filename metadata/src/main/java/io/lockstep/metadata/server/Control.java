@@ -126,7 +126,11 @@ final class Control {
       case FORGET_DAEMON -> lead.placement.forget(request.getForgetDaemon(), then);
       case SET_REPAIR -> lead.placement.set(request.getSetRepair(), then);
       case SCRUB_SIZES -> lead.sizes.serve(request.getScrubSizes(), then);
-      case LIST_MOVES -> then.accept(lead.placement.moves());
+      case LIST_MOVES ->
+          then.accept(
+              request.getListMoves().getForecastsLosses()
+                  ? lead.placement.losses()
+                  : lead.placement.moves());
       case REVOKE_IDENTITY -> lead.lockdHost.revoke(request.getRevokeIdentity(), then);
       default ->
           then.accept(

@@ -5,6 +5,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.CallBacks;
 import io.lockstep.metadata.server.sets.Daemons;
+import io.lockstep.metadata.server.sets.DamagedDisks;
 import io.lockstep.metadata.server.sets.NewerReplicas;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -56,7 +57,14 @@ final class Heartbeats {
         said.getAddress(),
         daemons.address(id),
         refusal -> {
-          if (refusal == null && said.hasBehind()) {
+          if (refusal == null
+              && !said.getDamage().isEmpty()
+              && (daemons.get(id) == null || context.level() < FeatureLevel.FOURTH)) {
+            then.accept(
+                Replies.failure(
+                    ErrorCode.CORRUPT,
+                    "its database is damaged, and the master knows no other copy of its files; if nobody needs them, start it with an empty directory"));
+          } else if (refusal == null && said.hasBehind()) {
             registerOldCopy(id, said, then);
           } else if (refusal == null) {
             register(id, said, then);
@@ -192,6 +200,10 @@ final class Heartbeats {
       daemons.onHeartbeat(said, context.nowNs());
       lead.stamps.onStored(id, said.getMemory().getOwn().getStamp());
       reply.setStamp(lead.stamps.of(id));
+      reply.setStepDown(
+          said.getDamaged()
+              && new DamagedDisks(context, daemons, lead.oldCopies)
+                  .tryRelease(id, lead.sets.epochsOf(id)));
       // A daemon that has run since before the backup does not register with a restored master.
       lead.upgrades.raise(said.getLevel(), raised -> {});
       lead.settler.maybeFetchMissing(said.getReplicasList());

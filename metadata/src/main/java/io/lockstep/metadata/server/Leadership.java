@@ -13,6 +13,7 @@ import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.names.InodeIndexer;
 import io.lockstep.metadata.server.names.Reaper;
 import io.lockstep.metadata.server.sessions.EstateExpiry;
 import io.lockstep.metadata.server.sessions.Sessions;
@@ -90,6 +91,7 @@ final class Leadership {
   final ReplicaOrders replicaOrders;
   private final Sessions sessions;
   private final Reaper reaper;
+  private final InodeIndexer indexer;
   private final OrphanMarks orphans;
   private final SnapshotScheduler scheduler;
   private final RoomMaker roomMaker;
@@ -144,6 +146,7 @@ final class Leadership {
     replicaOrders = new ReplicaOrders(context, daemons, oldCopies);
     reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));
     reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
+    indexer = new InodeIndexer(context);
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
     roomMaker = new RoomMaker(context, snapshots, sets, daemons);
@@ -185,6 +188,7 @@ final class Leadership {
     lasting.lockd().end();
     context.close();
     lasting.delegations().end();
+    sessions.pushToAll(Push.newBuilder().setLeadEnded(true).build());
   }
 
   private void tick() {
@@ -196,10 +200,12 @@ final class Leadership {
       needsTerm = false;
       lockdHost.beginTerm();
     }
+    daemons.judgeSpeeds(context.nowNs());
     sets.tick();
     growth.tick();
     estates.tick();
     reaper.tick();
+    indexer.tick();
     placement.tick();
     sizes.tick();
     tickSnapshots();

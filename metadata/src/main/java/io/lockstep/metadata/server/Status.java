@@ -12,6 +12,7 @@ import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.sets.RestoredSets;
+import io.lockstep.metadata.server.sets.TakenSpace;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ListVolumesReply;
@@ -32,6 +33,7 @@ final class Status {
   private final MasterContext ports;
   private final Namespace namespace;
   private final VolumeRows volumes;
+  private final TakenSpace taken;
   private final Daemons daemons;
   private final Sessions sessions;
   private final OpenTable openTable;
@@ -47,6 +49,7 @@ final class Status {
     this.ports = ports;
     this.namespace = namespace;
     this.volumes = new VolumeRows(namespace);
+    this.taken = new TakenSpace(daemons);
     this.daemons = daemons;
     this.sessions = sessions;
     this.openTable = openTable;
@@ -79,7 +82,7 @@ final class Status {
                       .addAllWrongSizes(wrongSizes)
                       .addAllAwaitedDaemons(restored.awaited())
                       .addAllForkedReplicas(restored.forks().rows())
-                      .addAllVolumes(volumes.all(state));
+                      .addAllVolumes(taken.addTo(volumes.all(state)));
               for (SessionRecord session : catalogue.sessions()) {
                 status.addSessions(row(catalogue, session, nowNs));
               }
@@ -122,7 +125,8 @@ final class Status {
                 Reply.newBuilder()
                     .setListVolumes(
                         ListVolumesReply.newBuilder()
-                            .addAllVolumes(volumes.withSnapshot(state, snapshotPrefix)))
+                            .addAllVolumes(
+                                taken.addTo(volumes.withSnapshot(state, snapshotPrefix))))
                     .build());
     return reply == null ? CLOSED : reply;
   }
@@ -136,7 +140,9 @@ final class Status {
               return volume == null
                   ? Replies.failure(ErrorCode.NOT_FOUND, "there is no volume named '" + name + "'")
                   : Reply.newBuilder()
-                      .setVolume(VolumeReply.newBuilder().setVolume(volumes.row(state, volume)))
+                      .setVolume(
+                          VolumeReply.newBuilder()
+                              .setVolume(taken.addTo(volumes.row(state, volume))))
                       .build();
             });
     return reply == null ? CLOSED : reply;

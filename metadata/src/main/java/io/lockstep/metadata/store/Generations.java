@@ -3,6 +3,7 @@ package io.lockstep.metadata.store;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.metadata.kv.KvStore;
+import java.io.IOException;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -48,6 +49,19 @@ public final class Generations implements AutoCloseable {
     lock.lock();
     try {
       return current == null ? null : current.snapshot();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The current generation, for checks of its files. It may close at any time. */
+  public RocksKvStore current() throws IOException {
+    lock.lock();
+    try {
+      if (current == null) {
+        throw new IOException("the metadata store is closed");
+      }
+      return current;
     } finally {
       lock.unlock();
     }

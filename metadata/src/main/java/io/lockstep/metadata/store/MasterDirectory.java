@@ -3,6 +3,7 @@ package io.lockstep.metadata.store;
 import io.lockstep.core.DirectoryLock;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Shell;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -10,13 +11,11 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,12 +27,14 @@ import org.jspecify.annotations.Nullable;
  * masters    the other masters, for the next start: a name and an address in each line
  * joining    exists until the cluster has confirmed that it counts on no former master of this name;
  *            the name that this master had before it was put aside, or nothing
+ * copying    exists from then on, until the leader has added this master
  * old-copy   exists once a storage daemon has shown the log to be old (P30); no master starts then
  * port       the port of the last run
  * lock       locked while a process uses this directory
  * raft/      the Raft log, by Ratis
  * state/     the live store, and its checkpoints
- * damaged-N/ what {@link #putAside} has moved there
+ * damage-... what the next start has to mend: see {@link DamageNotes}
+ * damaged-N/ what this master has given up: see {@link MasterAsides}
  * before-restore-N/ what a {@link Replacement} has moved there
  * </pre>
  *
@@ -43,8 +44,6 @@ public final class MasterDirectory implements AutoCloseable {
   /** Only the user that runs the master may read the directory. */
   private static final FileAttribute<?> PRIVATE =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
-
-  private static final String KIND = "lockstep-master";
 
   /** What an interrupted first start may leave. */
   private static final Set<String> BEFORE_IDENTITY =
@@ -58,23 +57,15 @@ public final class MasterDirectory implements AutoCloseable {
           "port",
           "port.new");
 
-  private static final String ASIDE = "damaged-";
-
   /** The name of a cluster's first master. */
-  public static final String FIRST = "m1";
-
-  private record Identity(long cluster, String master, int level) {
-    Identity(long cluster, String master) {
-      this(cluster, master, FeatureLevel.FIRST);
-    }
-  }
+  public static final String FIRST = MasterIdentity.FIRST;
 
   private final Path path;
-  private final Identity identity;
+  private final MasterIdentity identity;
   private final boolean fresh;
   private final DirectoryLock held;
 
-  private MasterDirectory(Path path, Identity identity, boolean fresh, DirectoryLock held) {
+  private MasterDirectory(Path path, MasterIdentity identity, boolean fresh, DirectoryLock held) {
     this.path = path;
     this.identity = identity;
     this.fresh = fresh;
@@ -96,11 +87,11 @@ public final class MasterDirectory implements AutoCloseable {
       Path file = path.resolve("identity");
       if (!Files.exists(file)) {
         refuseForeign(path);
-        Identity chosen = new Identity(cluster != 0 ? cluster : newCluster(), master);
-        DurableFiles.replace(file, encode(chosen));
+        MasterIdentity chosen = new MasterIdentity(cluster != 0 ? cluster : newCluster(), master);
+        DurableFiles.replace(file, MasterIdentity.encode(chosen));
         return new MasterDirectory(path, chosen, true, held);
       }
-      Identity found = decode(file);
+      MasterIdentity found = MasterIdentity.decode(file);
       if (cluster != 0 && cluster != found.cluster()) {
         throw new IOException(
             String.format(
@@ -114,8 +105,8 @@ public final class MasterDirectory implements AutoCloseable {
           && !master.equals(found.master())
           && Files.exists(path.resolve("joining"))) {
         // The cluster has refused the former name.
-        found = new Identity(found.cluster(), master, found.level());
-        DurableFiles.replace(file, encode(found));
+        found = new MasterIdentity(found.cluster(), master, found.level());
+        DurableFiles.replace(file, MasterIdentity.encode(found));
       }
       return new MasterDirectory(path, found, false, held);
     } catch (IOException | RuntimeException e) {
@@ -159,8 +150,9 @@ public final class MasterDirectory implements AutoCloseable {
         throw e;
       }
       DurableFiles.move(partial, path.resolve("state"));
-      Identity identity = new Identity(cluster != 0 ? cluster : newCluster(), master, level);
-      DurableFiles.replace(path.resolve("identity"), encode(identity));
+      MasterIdentity identity =
+          new MasterIdentity(cluster != 0 ? cluster : newCluster(), master, level);
+      DurableFiles.replace(path.resolve("identity"), MasterIdentity.encode(identity));
       held.check();
       return identity.cluster();
     }
@@ -192,15 +184,45 @@ public final class MasterDirectory implements AutoCloseable {
 
   /** Looks into a directory without opening it. */
   public static Glance glance(Path path) throws IOException {
+    if (hasLostIdentity(path)) {
+      throw new IOException(
+          "file "
+              + path.resolve("identity")
+              + " is damaged or lost; next step: lockstep master repair --data "
+              + Shell.quote(path));
+    }
     Path file = path.resolve("identity");
     Path joining = path.resolve("joining");
     boolean joins = Files.exists(joining);
-    Identity identity = Files.exists(file) ? decode(file) : new Identity(0, "");
+    MasterIdentity identity =
+        Files.exists(file) ? MasterIdentity.decode(file) : new MasterIdentity(0, "");
+    // Where both files have the name, only the identity has a checksum.
+    boolean named = !joins || (identity.cluster() != 0 && joining.toFile().length() > 0);
     return new Glance(
         identity.cluster(),
-        joins ? Files.readString(joining) : identity.master(),
+        named ? identity.master() : Files.readString(joining),
         List.copyOf(others(path).values()),
         joins);
+  }
+
+  /** Whether the directory has a log but no sound identity, and no move explains that. */
+  public static boolean hasLostIdentity(Path path) throws IOException {
+    Path file = path.resolve("identity");
+    return Files.exists(path.resolve("raft"))
+        && MasterIdentity.isLost(file)
+        && (Files.exists(file)
+            || !(new MasterAsides(path).awaitsLog()
+                || Files.exists(path.resolve(ReplacementFiles.PARTIAL))));
+  }
+
+  /** Replaces a lost identity. The next start takes the feature level from the state. */
+  public static void renewIdentity(Path path, long cluster, String master) throws IOException {
+    try (DirectoryLock held = lock(path)) {
+      Path file = path.resolve("identity");
+      DurableFiles.replace(file, MasterIdentity.encode(new MasterIdentity(cluster, master)));
+      new DamageNotes(path).onMended("file " + file + " was damaged or lost");
+      held.check();
+    }
   }
 
   /** The cluster to which a master's directory belongs; 0 if no master has started there yet. */
@@ -226,8 +248,22 @@ public final class MasterDirectory implements AutoCloseable {
 
   /** Notes that the cluster counts on no former master of this name: this one may take part. */
   public static void onLeft(Path path) throws IOException {
+    Files.write(path.resolve("copying"), new byte[0]);
+    DurableFiles.sync(path);
     Files.deleteIfExists(path.resolve("joining"));
     DurableFiles.sync(path);
+  }
+
+  /** Notes that the leader has added this master, which therefore has the whole log. */
+  public static void onJoined(Path path) throws IOException {
+    if (Files.deleteIfExists(path.resolve("copying"))) {
+      DurableFiles.sync(path);
+    }
+  }
+
+  /** Whether the log may be only the beginning of the leader's, with the masters of that time. */
+  public boolean isCopying() {
+    return Files.exists(path.resolve("copying"));
   }
 
   public Path path() {
@@ -251,8 +287,9 @@ public final class MasterDirectory implements AutoCloseable {
   /** Makes software that does not know this feature level refuse the directory (P19). */
   public void raiseLevel(int level) throws IOException {
     Path file = path.resolve("identity");
-    if (level > decode(file).level()) {
-      DurableFiles.replace(file, encode(new Identity(cluster(), master(), level)));
+    if (MasterIdentity.isLost(file) || level > MasterIdentity.decode(file).level()) {
+      DurableFiles.replace(
+          file, MasterIdentity.encode(new MasterIdentity(cluster(), master(), level)));
     }
   }
 
@@ -261,11 +298,12 @@ public final class MasterDirectory implements AutoCloseable {
     return others(path);
   }
 
-  private static Map<String, String> others(Path path) throws IOException {
+  /** The same without opening the directory. */
+  public static Map<String, String> others(Path path) throws IOException {
     Path file = path.resolve("masters");
     Map<String, String> others = new TreeMap<>();
     if (Files.exists(file)) {
-      for (String line : Files.readAllLines(file)) {
+      for (String line : DurableFiles.textOrEmpty(file).lines().toList()) {
         int space = line.indexOf(' ');
         if (space > 0) {
           others.put(line.substring(0, space), line.substring(space + 1));
@@ -288,24 +326,48 @@ public final class MasterDirectory implements AutoCloseable {
    * knew. This object is of no use afterwards.
    */
   public Path putAside() throws IOException {
-    int number = 1;
-    while (Files.exists(aside(path, number))) {
-      number++;
+    Path aside = putAside(new MasterAsides(path).add());
+    for (MasterDamage.Part part : MasterDamage.Part.values()) {
+      new DamageNotes(path).drop(part);
     }
-    Path aside = Files.createDirectory(aside(path, number), PRIVATE);
+    return aside;
+  }
+
+  private Path putAside(Path aside) throws IOException {
     // Without an identity, no master starts on what an interruption may leave.
     DurableFiles.move(path.resolve("identity"), aside.resolve("identity"));
     moveRest(path, aside);
     return aside;
   }
 
+  /**
+   * Like {@link #putAside()}, but into {@link #newAside}. The new master has its identity at once,
+   * so it can wait for the others.
+   */
+  public void beginAnew(String reason) throws IOException {
+    takeIdentity(path, putAside(newAside(reason)));
+  }
+
+  /** Ends a {@link #beginAnew} that was interrupted. */
+  public static void finishBeginAnew(Path path) throws IOException {
+    Path aside = Files.exists(path.resolve(ReplacementFiles.PARTIAL)) ? null : finishPutAside(path);
+    if (aside != null) {
+      takeIdentity(path, aside);
+    }
+  }
+
+  private static void takeIdentity(Path path, Path aside) throws IOException {
+    DurableFiles.replace(path.resolve("identity"), Files.readAllBytes(aside.resolve("identity")));
+  }
+
+  /** A new directory for what this master gives up by itself. Only the last two are kept. */
+  public Path newAside(String reason) throws IOException {
+    return new MasterAsides(path).add(reason);
+  }
+
   /** Ends a {@link #putAside} that was interrupted. Returns null if there is none. */
   public static @Nullable Path finishPutAside(Path path) throws IOException {
-    int number = 0;
-    while (Files.exists(aside(path, number + 1))) {
-      number++;
-    }
-    Path aside = aside(path, number);
+    Path aside = new MasterAsides(path).last();
     if (Files.exists(path.resolve("identity")) || !Files.exists(aside.resolve("identity"))) {
       return null;
     }
@@ -316,12 +378,8 @@ public final class MasterDirectory implements AutoCloseable {
     return aside;
   }
 
-  private static Path aside(Path path, int number) {
-    return path.resolve(ASIDE + number);
-  }
-
   private static void moveRest(Path path, Path aside) throws IOException {
-    String name = decode(aside.resolve("identity")).master();
+    String name = MasterIdentity.decode(aside.resolve("identity")).master();
     DurableFiles.replace(path.resolve("joining"), name.getBytes(StandardCharsets.US_ASCII));
     for (Path entry : DurableFiles.list(path)) {
       if (!isOfNobody(entry)) {
@@ -333,7 +391,9 @@ public final class MasterDirectory implements AutoCloseable {
   /** Whether a new master can begin beside this entry. */
   private static boolean isOfNobody(Path entry) {
     String name = String.valueOf(entry.getFileName());
-    return BEFORE_IDENTITY.contains(name) || name.startsWith(ASIDE);
+    return BEFORE_IDENTITY.contains(name)
+        || name.startsWith(MasterAsides.PREFIX)
+        || name.startsWith(DamageNotes.PREFIX);
   }
 
   /** Keeps masters from starting here, also while no daemon runs that would object (P30). */
@@ -396,73 +456,5 @@ public final class MasterDirectory implements AutoCloseable {
     SecureRandom random = new SecureRandom();
     long id = random.nextLong();
     return id == 0 ? 1 : id;
-  }
-
-  private static byte[] encode(Identity identity) {
-    String lines =
-        String.format(
-            Locale.ROOT,
-            "%s %d\ncluster %016x\nmaster %s\n",
-            KIND,
-            identity.level(),
-            identity.cluster(),
-            identity.master());
-    return (lines + crcLine(lines)).getBytes(StandardCharsets.US_ASCII);
-  }
-
-  private static String crcLine(String lines) {
-    CRC32C crc = new CRC32C();
-    crc.update(lines.getBytes(StandardCharsets.ISO_8859_1));
-    return String.format(Locale.ROOT, "crc32c %08x\n", crc.getValue());
-  }
-
-  private static Identity decode(Path file) throws IOException {
-    String text = Files.readString(file, StandardCharsets.ISO_8859_1);
-    List<String> lines = text.lines().toList();
-    String[] head = lines.isEmpty() ? new String[0] : lines.get(0).split(" ", -1);
-    if (head.length != 2 || !head[0].equals(KIND)) {
-      throw new IOException(
-          "directory " + file.getParent() + " is not a master's data directory: see " + file);
-    }
-    int version = number(head[1]);
-    if (version > FeatureLevel.HIGHEST) {
-      throw new IOException(
-          "data directory "
-              + file.getParent()
-              + " has format "
-              + version
-              + ", newer than the "
-              + FeatureLevel.HIGHEST
-              + " that this version of lockstep knows: use a newer lockstep");
-    }
-    int crcAt = text.lastIndexOf("crc32c ");
-    if (version < 1
-        || crcAt < 0
-        || !text.substring(crcAt).equals(crcLine(text.substring(0, crcAt)))) {
-      throw new IOException("file " + file + " is damaged: its checksum does not match");
-    }
-    Map<String, String> fields = new HashMap<>();
-    for (String line : lines) {
-      int space = line.indexOf(' ');
-      if (space > 0) {
-        fields.put(line.substring(0, space), line.substring(space + 1));
-      }
-    }
-    try {
-      return new Identity(
-          Long.parseUnsignedLong(fields.getOrDefault("cluster", ""), 16),
-          fields.getOrDefault("master", FIRST),
-          version);
-    } catch (NumberFormatException e) {
-      throw new IOException("file " + file + " names no cluster", e);
-    }
-  }
-
-  private static int number(String text) {
-    try {
-      return Integer.parseInt(text);
-    } catch (NumberFormatException e) {
-      return 0;
-    }
   }
 }

@@ -10,26 +10,16 @@ import io.lockstep.metadata.kv.KvStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import org.rocksdb.BlockBasedTableConfig;
-import org.rocksdb.BloomFilter;
-import org.rocksdb.Cache;
 import org.rocksdb.Checkpoint;
-import org.rocksdb.CompressionType;
 import org.rocksdb.FlushOptions;
-import org.rocksdb.IndexType;
-import org.rocksdb.InfoLogLevel;
-import org.rocksdb.LRUCache;
-import org.rocksdb.Options;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
 import org.rocksdb.Slice;
-import org.rocksdb.TablePropertiesCollectorFactory;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 import org.slf4j.Logger;
@@ -44,72 +34,69 @@ import org.slf4j.LoggerFactory;
  * entries that it lost are replayed from the Raft log, which is synced.
  *
  * <p>If RocksDB fails to read or write, the store throws {@link StoreFailure}. The state on this
- * disk can then no longer be trusted, and the process stops.
+ * disk can then no longer be trusted, and the process stops. If a file is damaged, the cause is a
+ * {@link MasterDamage}.
  *
  * <p>Guarded by its life.
  */
 public final class RocksKvStore implements KvStore {
   private static final Logger LOG = LoggerFactory.getLogger(RocksKvStore.class);
-  private static final long CACHE_BYTES = 32L << 20;
-  private static final long MEMTABLE_BYTES = 8L << 20;
-  private static final int OPEN_FILES_MAX = 256;
-  private static final int BLOOM_BITS_PER_KEY = 10;
-  private static final double MEMTABLE_BLOOM_SHARE = 0.02;
-
-  /**
-   * A file with so many tombstones among twice as many keys is compacted at once. Otherwise each
-   * scan of an emptied queue or directory would step over them, for as long as nothing else is
-   * written.
-   */
-  private static final long TOMBSTONES_MAX = 16_384;
 
   /** The directories of the stores whose native handles are open in this process. */
   private static final Set<Path> OPEN = ConcurrentHashMap.newKeySet();
-
-  static {
-    RocksDB.loadLibrary();
-  }
 
   /** RocksDB failed to read or write, because of the disk or a file on it. */
   public static final class StoreFailure extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    StoreFailure(String what, RocksDBException cause) {
-      super(what + ": " + cause.getMessage(), cause);
+    StoreFailure(IOException cause) {
+      super(cause.getMessage(), cause);
     }
   }
+
+  private static volatile long cacheBytes = RocksSettings.CACHE_BYTES;
 
   private final Path directory;
   private final RocksDB db;
   private final WriteOptions writeOptions;
   private final ReadOptions latest;
-  private final List<AutoCloseable> natives;
+  private final RocksSettings settings;
   private final Life life;
   private final RecentRows recent = new RecentRows();
   private boolean batchOpen;
   private volatile boolean deletedWhenClosed;
 
-  private RocksKvStore(Path directory, RocksDB db, List<AutoCloseable> natives) {
+  private RocksKvStore(Path directory, RocksDB db, RocksSettings settings) {
     this.directory = directory;
     this.db = db;
-    this.natives = natives;
+    this.settings = settings;
     this.writeOptions = new WriteOptions().setSync(false);
     this.latest = new ReadOptions();
     this.life = new Life("the store " + directory, this::tearDown);
     OPEN.add(directory);
   }
 
+  /**
+   * Internal. Sets the cache of each store that is opened from now on. Like the heap, it is a
+   * setting of the process, which has one store but for the moment in which it replaces it.
+   */
+  public static void useCacheBytes(long bytes) {
+    cacheBytes = bytes;
+  }
+
   /** Opens the store in {@code directory}, which is created if it does not exist. */
   public static RocksKvStore open(Path directory) throws IOException {
     Files.createDirectories(directory);
-    List<AutoCloseable> natives = new ArrayList<>();
+    if (!StoreChecks.isNew(directory)) {
+      StoreChecks.checkStructure(directory);
+    }
+    RocksSettings settings = new RocksSettings(cacheBytes);
     try {
-      RocksDB db = RocksDB.open(options(natives), directory.toString());
-      return new RocksKvStore(directory, db, natives);
+      RocksDB db = RocksDB.open(settings.options(), directory.toString());
+      return new RocksKvStore(directory, db, settings);
     } catch (RocksDBException e) {
-      closeAll(natives);
-      throw new IOException(
-          "cannot open the metadata store " + directory + ": " + e.getMessage(), e);
+      settings.close();
+      throw StoreChecks.failed("open", directory, e);
     }
   }
 
@@ -120,61 +107,20 @@ public final class RocksKvStore implements KvStore {
    * @return the value, or null
    */
   public static byte[] peek(Path directory, byte[] key) throws IOException {
-    List<AutoCloseable> natives = new ArrayList<>();
-    try (RocksDB db = RocksDB.openReadOnly(options(natives), directory.toString())) {
+    StoreChecks.checkStructure(directory);
+    RocksSettings settings = new RocksSettings();
+    try (RocksDB db = RocksDB.openReadOnly(settings.options(), directory.toString())) {
       return db.get(key);
     } catch (RocksDBException e) {
-      throw new IOException(
-          "cannot read the metadata store " + directory + ": " + e.getMessage(), e);
+      throw StoreChecks.unreadable(directory, e);
     } finally {
-      closeAll(natives);
+      settings.close();
     }
   }
 
   /** The number of stores below {@code top} whose native handles are open in this process. */
   public static int openCount(Path top) {
     return (int) OPEN.stream().filter(directory -> directory.startsWith(top)).count();
-  }
-
-  private static Options options(List<AutoCloseable> natives) {
-    Cache cache = new LRUCache(CACHE_BYTES);
-    BloomFilter bloom = new BloomFilter(BLOOM_BITS_PER_KEY);
-    BlockBasedTableConfig table =
-        new BlockBasedTableConfig()
-            .setBlockCache(cache)
-            .setCacheIndexAndFilterBlocks(true)
-            .setPinL0FilterAndIndexBlocksInCache(true)
-            // Whole filters and indexes have megabytes each, and would evict each other.
-            .setIndexType(IndexType.kTwoLevelIndexSearch)
-            .setPartitionFilters(true)
-            .setFilterPolicy(bloom);
-    Options options =
-        new Options()
-            .setCreateIfMissing(true)
-            .setTableFormatConfig(table)
-            .setCompressionType(CompressionType.NO_COMPRESSION)
-            .setWriteBufferSize(MEMTABLE_BYTES)
-            // Most changes look for absent keys: a new name, and an earlier answer (P11).
-            .setMemtableWholeKeyFiltering(true)
-            .setMemtablePrefixBloomSizeRatio(MEMTABLE_BLOOM_SHARE)
-            .setMaxWriteBufferNumber(3)
-            .setDbWriteBufferSize(3 * MEMTABLE_BYTES)
-            .setMaxTotalWalSize(4 * MEMTABLE_BYTES)
-            .setMaxOpenFiles(OPEN_FILES_MAX)
-            .setMaxBackgroundJobs(2)
-            .setKeepLogFileNum(2)
-            .setMaxLogFileSize(1L << 20)
-            .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
-            .setStatsDumpPeriodSec(0);
-    TablePropertiesCollectorFactory tombstones =
-        TablePropertiesCollectorFactory.NewCompactOnDeletionCollectorFactory(
-            2 * TOMBSTONES_MAX, TOMBSTONES_MAX, 0);
-    options.setTablePropertiesCollectorFactory(List.of(tombstones));
-    natives.add(options);
-    natives.add(tombstones);
-    natives.add(bloom);
-    natives.add(cache);
-    return options;
   }
 
   /** The directory of the store. */
@@ -207,9 +153,43 @@ public final class RocksKvStore implements KvStore {
       checkpoint.createCheckpoint(target.toString());
       DurableFiles.syncTree(target);
     } catch (RocksDBException e) {
-      throw new IOException("cannot write the checkpoint " + target + ": " + e.getMessage(), e);
+      checkSmallFiles();
+      throw StoreChecks.failed("write a checkpoint of", directory, e);
     } finally {
       use.close();
+    }
+  }
+
+  /** The table files that the store needs now. Any thread. */
+  public List<Path> tables() throws IOException {
+    return liveFiles().files.stream()
+        .map(name -> Path.of(directory + name))
+        .filter(StoreChecks::isTable)
+        .toList();
+  }
+
+  /** Reads the files that only the next start or checkpoint would read. Any thread. */
+  public void checkSmallFiles() throws IOException {
+    RocksDB.LiveFiles live = liveFiles();
+    for (String name : live.files) {
+      try {
+        StoreChecks.checkLiveFile(Path.of(directory + name), live.manifestFileSize);
+      } catch (IOException e) {
+        // RocksDB may have replaced the file meanwhile.
+        if (liveFiles().files.contains(name)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private RocksDB.LiveFiles liveFiles() throws IOException {
+    Life.Use use =
+        life.tryEnter("check").orElseThrow(() -> new IOException(directory + " is closed"));
+    try (use) {
+      return db.getLiveFiles(false);
+    } catch (RocksDBException e) {
+      throw StoreChecks.failed("list", directory, e);
     }
   }
 
@@ -237,7 +217,7 @@ public final class RocksKvStore implements KvStore {
     latest.close();
     writeOptions.close();
     db.close();
-    closeAll(natives);
+    settings.close();
     OPEN.remove(directory);
     if (deletedWhenClosed) {
       deleteDirectory();
@@ -252,21 +232,11 @@ public final class RocksKvStore implements KvStore {
     }
   }
 
-  private static void closeAll(List<AutoCloseable> natives) {
-    for (AutoCloseable each : natives) {
-      try {
-        each.close();
-      } catch (Exception e) {
-        throw new IllegalStateException("cannot free a native handle", e);
-      }
-    }
-  }
-
   private byte[] get(ReadOptions options, byte[] key) {
     try {
       return db.get(options, key);
     } catch (RocksDBException e) {
-      throw new StoreFailure("cannot read " + directory, e);
+      throw new StoreFailure(StoreChecks.unreadable(directory, e));
     }
   }
 
@@ -285,7 +255,7 @@ public final class RocksKvStore implements KvStore {
         iterator.status();
       }
     } catch (RocksDBException e) {
-      throw new StoreFailure("cannot scan " + directory, e);
+      throw new StoreFailure(StoreChecks.unreadable(directory, e));
     }
   }
 
@@ -339,7 +309,7 @@ public final class RocksKvStore implements KvStore {
         db.write(writeOptions, write);
         overlay.forEachChange(recent::note);
       } catch (RocksDBException e) {
-        throw new StoreFailure("cannot write " + directory, e);
+        throw new StoreFailure(StoreChecks.failed("write", directory, e));
       } finally {
         close();
       }
@@ -353,7 +323,7 @@ public final class RocksKvStore implements KvStore {
           write.put(key, value);
         }
       } catch (RocksDBException e) {
-        throw new StoreFailure("cannot write " + directory, e);
+        throw new StoreFailure(StoreChecks.failed("write", directory, e));
       }
     }
 

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Injury;
 import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Stamp;
@@ -20,10 +22,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A backup is restored as a whole, or refused with one line that says why. */
 class RestoreTest {
@@ -43,10 +50,15 @@ class RestoreTest {
     try (RocksKvStore store = RocksKvStore.open(directory.resolve("store"))) {
       try (KvStore.Batch batch = store.begin()) {
         new Namespace().createVolumeRoot(batch, 1, new Stamp(0, 0));
+        batch.put(Keys.of((byte) 0x8f), Keys.numbers(3, 17));
         batch.commit();
       }
       store.checkpoint(files);
     }
+    pack(files);
+  }
+
+  private void pack(Path files) throws IOException {
     BackupHeader header =
         BackupHeader.newBuilder()
             .setCluster(CLUSTER)
@@ -66,6 +78,52 @@ class RestoreTest {
 
   private long restore(byte[] bytes, boolean newCluster, Instant now) throws IOException {
     return Restore.open(new ByteArrayInputStream(bytes)).run(data, newCluster, now, count -> {});
+  }
+
+  @ParameterizedTest
+  @CsvSource({".sst,FLIPPED", "MANIFEST,CUT"})
+  void backupThatWasTakenOfDamagedMetadataIsRefused(String name, Injury.Kind kind)
+      throws IOException {
+    Path files = directory.resolve("checkpoint");
+    Path file =
+        Injury.files(files).stream()
+            .filter(each -> each.toString().contains(name))
+            .findAny()
+            .orElseThrow();
+    new Injury(
+            file, kind, kind == Injury.Kind.CUT ? (int) Files.size(files.resolve(file)) - 20 : 12)
+        .apply(files);
+    pack(files);
+
+    refused(backup, "was taken of damaged metadata");
+  }
+
+  @Test
+  void lastCopyWithABadBlockIsRestoredOnRequest() throws IOException {
+    Path files = directory.resolve("larger");
+    try (RocksKvStore store = RocksKvStore.open(directory.resolve("store"))) {
+      try (KvStore.Batch batch = store.begin()) {
+        Random random = new Random(1);
+        for (int row = 0; row < 100; row++) {
+          byte[] value = new byte[1000];
+          random.nextBytes(value);
+          batch.put(new byte[] {(byte) 0xfd, (byte) row}, value);
+        }
+        batch.commit();
+      }
+      store.checkpoint(files);
+    }
+    Path table =
+        Collections.max(
+            Injury.files(files),
+            Comparator.comparingLong(file -> files.resolve(file).toFile().length()));
+    new Injury(table, Injury.Kind.FLIPPED, 50_000).apply(files);
+    pack(files);
+    refused(backup, "--accept-damage");
+
+    Restore restore = Restore.open(new ByteArrayInputStream(backup));
+    restore.acceptDamage();
+    assertThat(restore.run(data, false, NOW, count -> {})).isEqualTo(CLUSTER);
   }
 
   private void refused(byte[] bytes, String reason) throws IOException {

@@ -25,6 +25,22 @@ class SetChoiceTest {
 
   private IntFunction<String> zones = disk -> "";
   private Predicate<UUID> inClass = daemon -> true;
+  private Predicate<UUID> slow = daemon -> false;
+
+  @Test
+  void slowDiskGetsNewFilesOnlyIfNoSetCanDoWithoutIt() {
+    slow = id(0)::equals;
+    add(10, 0, 1, 2);
+    assertThat(with(190, 190, 190).wanted(1)).hasSize(3);
+    SetConfig spare = add(0, 0, 1, 2);
+    assertThat(with(190, 190, 190).wanted(3)).isEmpty();
+    assertThat(with(190, 190, 190).offers()).containsExactly(spare);
+    long[] four = {190, 190, 190, 100};
+    assertThat(with(four).wanted(1)).containsOnly(id(1), id(2), id(3));
+    SetConfig fast = add(0, 1, 2, 3);
+    assertThat(with(four).offers()).containsExactly(fast);
+    assertThat(with(four).wanted(3)).isEmpty();
+  }
 
   @Test
   void setOutsideTheClassGetsASuccessorAndThenNoNewFiles() {
@@ -131,7 +147,7 @@ class SetChoiceTest {
               new Space(200 * GIB, 200 * GIB - free, free, 1 << 20),
               zones.apply(i)));
     }
-    return new SetChoice(new DiskPool(disks, inClass), 3, sets, 1000);
+    return new SetChoice(new DiskPool(disks, inClass, slow), 3, sets, 1000);
   }
 
   private static UUID id(int daemon) {

@@ -3,6 +3,7 @@ package io.lockstep.metadata.namespace;
 import static io.lockstep.metadata.namespace.LoggedVolume.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.AdvanceClone;
 import io.lockstep.wire.message.CloneRecord;
@@ -86,6 +87,10 @@ final class CloningFuzzTest {
         String name = "c" + round;
         volume.create(otherRoot, name, FileType.FIFO);
         change(30);
+        if (round == 2) {
+          volume.raise(FeatureLevel.FIFTH);
+        }
+        volume.index(30);
         long snapshot = volume.snapshot(name);
         Map<String, List<Object>> cut = volume.manifest();
         change(random.nextInt(20));
@@ -159,6 +164,7 @@ final class CloningFuzzTest {
     private AdvanceClone.Builder makeSome(long made, List<FileCopy> copies, boolean diskFills) {
       AdvanceClone.Builder step = AdvanceClone.newBuilder().setVolume(made);
       step.setRowsMax(1 + random.nextInt(random.nextBoolean() ? 4 : 60));
+      step.setBatches(step.getRowsMax() % 2 == 0);
       for (FileCopy copy : copies) {
         if (random.nextInt(4) != 0) {
           volume.copy(copy);

@@ -86,6 +86,8 @@ public final class GeneratedNames {
         (to, in, entry) ->
             to.put(KeyLayout.link(entry.inode(), in, entry.name()), KeyLayout.NOTHING));
     fill((to, in, entry) -> to.put(KeyLayout.setIndex(set, entry.inode()), KeyLayout.NOTHING));
+    long id = volume.getVolume();
+    fill((to, in, entry) -> to.put(KeyLayout.volumeIndex(id, entry.inode()), KeyLayout.NOTHING));
   }
 
   private void addDirectories(Change change, Inode root) {

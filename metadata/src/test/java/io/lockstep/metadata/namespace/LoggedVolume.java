@@ -21,12 +21,14 @@ import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.CutSnapshot;
 import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.IndexInodes;
 import io.lockstep.wire.message.KeepObject;
 import io.lockstep.wire.message.KeptObject;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.PruneSnapshot;
 import io.lockstep.wire.message.PublishVolume;
+import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.RemoveVolume;
@@ -104,6 +106,14 @@ final class LoggedVolume {
     try (KvStore.Snapshot state = store.snapshot()) {
       return reader.apply(state);
     }
+  }
+
+  void raise(int level) {
+    Tree.ok(log(entry().setRaiseLevel(RaiseLevel.newBuilder().setLevel(level))));
+  }
+
+  void index(int rowsMax) {
+    log(entry().setIndexInodes(IndexInodes.newBuilder().setRowsMax(rowsMax)));
   }
 
   VolumeSnapshotsRecord snapshots() {

@@ -46,6 +46,7 @@ public final class NamespaceAudit {
     audit.each(KeyLayout.XATTR, audit::checkOwner);
     audit.each(KeyLayout.ORPHAN, audit::checkOrphan);
     audit.each(KeyLayout.SET_INDEX, audit::checkSetIndex);
+    audit.each(KeyLayout.VOLUME_INDEX, audit::checkVolumeIndex);
     audit.each(KeyLayout.USAGE, audit::checkUsage);
     audit.each(KeyLayout.TWIN, (key, value) -> audit.report("a clone has left its table"));
     audit.usages.forEach((volume, usage) -> audit.report("volume %d has no usage row", volume));
@@ -108,6 +109,11 @@ public final class NamespaceAudit {
         "inode %d is not in the index of set %d",
         id,
         inode.set());
+    expect(
+        !VolumeInodes.isComplete(state)
+            || state.get(KeyLayout.volumeIndex(inode.volume(), id)) != null,
+        "inode %d is not in the index of its volume",
+        id);
     checkLinkCount(inode);
     checkXattrBytes(inode);
     if (inode.isDirectory()) {
@@ -272,6 +278,13 @@ public final class NamespaceAudit {
     long id = Keys.number(key, Keys.SECOND_ID);
     Inode inode = rows.inode(id);
     expect(inode != null && inode.set() == set, "inode %d is not of set %d", id, set);
+  }
+
+  private void checkVolumeIndex(byte[] key, byte[] value) {
+    long volume = Keys.number(key, Keys.FIRST_ID);
+    long id = Keys.number(key, Keys.SECOND_ID);
+    Inode inode = rows.inode(id);
+    expect(inode != null && inode.volume() == volume, "inode %d is not of volume %d", id, volume);
   }
 
   private void checkUsage(byte[] key, byte[] value) {

@@ -145,6 +145,7 @@ final class RevertingFuzzTest {
 
     private AdvanceRevert.Builder makeSome(List<FileCopy> copies, boolean diskFills) {
       AdvanceRevert.Builder step = volume.step(1 + random.nextInt(random.nextBoolean() ? 4 : 60));
+      step.setBatches(step.getRowsMax() % 2 == 0);
       for (FileCopy copy : copies) {
         if (random.nextInt(4) != 0) {
           volume.copy(copy);

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 
 /**
  * Disks and sets without bytes, on which the production {@link Planner} runs. After each step it
@@ -79,6 +80,10 @@ final class ModelCluster {
   String wantedClass = "";
   boolean paused;
   boolean pinned;
+
+  /** What each set has in common with all others, as clones of one image do. */
+  long commonBytes;
+
   long copiedBytes;
   int scrubs;
   int ticks;
@@ -221,30 +226,53 @@ final class ModelCluster {
     long missing = bytes.get(set) - node.replicas.get(set);
     copiedBytes += Math.min(missing, bytesMax);
     node.replicas.merge(set, Math.min(missing, bytesMax), Long::sum);
-    assertThat(node.used()).isLessThanOrEqualTo(node.size);
+    assertThat(used(node)).isLessThanOrEqualTo(node.size);
     if (missing <= bytesMax) {
       mode(set, number(node.id), MemberMode.RW);
     }
   }
 
-  Layout layout() {
+  List<PlacedSet> placed() {
     List<PlacedSet> placed = new ArrayList<>();
     sets.forEach(
         (set, members) ->
             placed.add(
                 new PlacedSet(
                     new SetConfig(set, 1, 2, true, members), wanted, pinned, wantedClass)));
-    return new Layout(nodes.stream().map(ModelCluster::disk).toList(), placed);
+    return placed;
   }
 
-  private static Disk disk(Node node) {
+  Layout layout() {
+    return new Layout(disks(), placed());
+  }
+
+  List<Disk> disks() {
+    return nodes.stream().map(this::disk).toList();
+  }
+
+  /** Common bytes count once. */
+  long used(Node node) {
+    long[] common =
+        node.replicas.values().stream().mapToLong(size -> Math.min(size, commonBytes)).toArray();
+    return node.used() - LongStream.of(common).sum() + LongStream.of(common).max().orElse(0);
+  }
+
+  private Disk disk(Node node) {
     Map<Long, Disk.Replica> replicas = new HashMap<>();
     node.replicas.forEach(
         (set, size) ->
             replicas.put(
                 set,
-                new Disk.Replica(1, size, node.lost, false, node.incomplete, node.scrubbed(set))));
-    long used = node.used();
+                new Disk.Replica(
+                    1,
+                    size,
+                    node.lost,
+                    false,
+                    node.incomplete,
+                    node.scrubbed(set),
+                    1,
+                    Math.min(size, commonBytes))));
+    long used = used(node);
     PlacementRules.Place place =
         new PlacementRules.Place(
             node.id,

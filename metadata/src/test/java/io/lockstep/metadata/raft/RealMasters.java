@@ -1,5 +1,7 @@
 package io.lockstep.metadata.raft;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import io.lockstep.core.DurableFiles;
@@ -10,6 +12,8 @@ import io.lockstep.metadata.catalogue.MasterState;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.store.DamageNotes;
+import io.lockstep.metadata.store.MasterDamage;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.LocalPeer;
@@ -42,10 +46,14 @@ import java.util.stream.Stream;
 final class RealMasters implements AutoCloseable {
   final Map<String, String> stopped = new ConcurrentHashMap<>();
   private final Map<String, MasterRaft> running = new ConcurrentHashMap<>();
+  private final Map<String, MasterMending> waiting = new ConcurrentHashMap<>();
   private final Path top;
 
   /** What the only storage daemon has heard; null = it is down. */
   volatile LogStamp heard;
+
+  /** The master whose switch port delivers only small packets to it; empty = none. */
+  volatile String narrow = "";
 
   private final long snapshotEntries;
 
@@ -71,16 +79,21 @@ final class RealMasters implements AutoCloseable {
     log(LogOperation.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(level)));
     for (String name : others) {
       start(name);
-      Request join =
-          Request.newBuilder()
-              .setJoinMasters(JoinMasters.newBuilder().setMaster(name).setAddress(name))
-              .build();
-      eventually(
-          name + " joins",
-          () -> Replies.isOk(Calls.async(peer(leader()), join, TimeUnit.MINUTES.toNanos(1)).get()));
+      join(name, false);
     }
     write(1);
     awaitEqual();
+  }
+
+  void join(String name, boolean leaves) {
+    Request join =
+        Request.newBuilder()
+            .setJoinMasters(
+                JoinMasters.newBuilder().setMaster(name).setAddress(name).setFresh(leaves))
+            .build();
+    eventually(
+        name + " joins",
+        () -> Replies.isOk(Calls.async(peer(leader()), join, TimeUnit.MINUTES.toNanos(1)).get()));
   }
 
   Path path(String name) {
@@ -97,7 +110,7 @@ final class RealMasters implements AutoCloseable {
           MasterRaft.open(
               MasterDirectory.open(path(name), 7, name),
               new RaftOptions(snapshotEntries, !name.equals("m1")),
-              this::peer,
+              to -> link(name, to),
               SystemClock.INSTANCE,
               new Events(name));
       running.put(name, master);
@@ -109,6 +122,37 @@ final class RealMasters implements AutoCloseable {
   void stop(String... names) throws IOException {
     for (String name : names) {
       running.remove(name).close();
+    }
+  }
+
+  /** Expects this master to refuse its log, and lets it wait as its process would. */
+  MasterMending refuses(String name) throws IOException {
+    Throwable refusal = catchThrowable(() -> start(name));
+    assertThat(refusal).isInstanceOf(MasterDamage.class);
+    stop(name);
+    new DamageNotes(path(name)).add((MasterDamage) refusal);
+    // Nothing else uses the directory, so it needs no lock afterwards.
+    try (MasterDirectory directory = MasterDirectory.open(path(name), 7, name)) {
+      List<String> others = List.copyOf(directory.others().keySet());
+      waiting.put(name, new MasterMending(directory, MasterDamage.Part.LOG, this::peer, others, 0));
+    }
+    return waiting.get(name);
+  }
+
+  /** Waits until a master that {@link #refuses} is mended, and starts it. */
+  void mend(String name) throws IOException {
+    eventually(name + " is mended", () -> waiting.get(name).attempt(0).isEmpty());
+    waiting.remove(name);
+    stopped.remove(name);
+    boolean isNew = MasterDirectory.glance(path(name)).joining();
+    if (isNew) {
+      join(name, true);
+      MasterDirectory.onLeft(path(name));
+    }
+    start(name);
+    if (isNew) {
+      join(name, false);
+      MasterDirectory.onJoined(path(name));
     }
   }
 
@@ -163,7 +207,7 @@ final class RealMasters implements AutoCloseable {
   void log(LogOperation.Builder operation) {
     LogEntry entry =
         LogEntry.newBuilder()
-            .setVersion(1)
+            .setVersion(get(leader()).level())
             .addOperations(operation.setWallTimeNs(SystemClock.INSTANCE.wallTimeNs()))
             .build();
     CompletableFuture<Boolean> done = new CompletableFuture<>();
@@ -186,11 +230,39 @@ final class RealMasters implements AutoCloseable {
     }
   }
 
-  private Peer peer(String address) {
+  private Peer link(String from, String to) {
+    return (request, payload, timeoutNs, onReply) -> {
+      if (passes(to, request.getSerializedSize(), payload)) {
+        peer(to)
+            .call(
+                request,
+                payload,
+                timeoutNs,
+                (reply, bytes) -> {
+                  if (passes(from, reply.getSerializedSize(), bytes)) {
+                    onReply.onReply(reply, bytes);
+                  }
+                });
+      }
+    };
+  }
+
+  private boolean passes(String to, int headBytes, Payload payload) {
+    boolean lost = to.equals(narrow) && headBytes + payload.sizeBytes() > 1500;
+    if (lost) {
+      payload.release();
+    }
+    return !lost;
+  }
+
+  Peer peer(String address) {
     return (request, payload, timeoutNs, onReply) -> {
       MasterRaft called = running.get(address);
+      MasterMending mending = waiting.get(address);
       if (request.hasCallBack() && heard != null) {
         onReply.onReply(Reply.newBuilder().setHeardStamp(heard).build(), payload);
+      } else if (mending != null) {
+        new LocalPeer(mending).call(request, payload, timeoutNs, onReply);
       } else if (called == null || stopped.containsKey(address)) {
         payload.release();
         onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "down"), Payload.EMPTY);

@@ -2,6 +2,7 @@ package io.lockstep.metadata.raft;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.Clock;
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -12,8 +13,10 @@ import io.lockstep.wire.message.Reply;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.FollowerInfoProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -41,6 +44,7 @@ final class TestMaster implements AutoCloseable {
   final CheckpointInstall install;
   final CheckpointServer server;
   final ReplicatedState state;
+  private final Path directory;
   private long index;
 
   TestMaster(Path directory, PeerDirectory peers, InstallSteps steps) throws IOException {
@@ -51,7 +55,13 @@ final class TestMaster implements AutoCloseable {
     server = new CheckpointServer(checkpoints, this::takeCheckpoint, new Inline(agent));
     state = new ReplicatedState(generations, checkpoints, directory, new Events(), install);
     state.setMasters(all -> {}, leader -> ADDRESS);
-    state.open();
+    this.directory = directory;
+    try {
+      state.open();
+    } catch (IOException | RuntimeException e) {
+      state.close();
+      throw e;
+    }
     index = state.getLastAppliedTermIndex().getIndex();
   }
 
@@ -87,6 +97,24 @@ final class TestMaster implements AutoCloseable {
               TransactionContext.newBuilder().setStateMachine(state).setLogEntry(entry).build())
           .join();
     }
+  }
+
+  void applyUpTo(int lastIndex) {
+    apply((int) (lastIndex - index));
+  }
+
+  /** Starts the scrub, and lets this time pass. */
+  void scrubFor(long timeNs) {
+    new StateScrub(directory, generations, checkpoints, agent).start();
+    agent.advance(TimeUnit.NANOSECONDS.toMillis(timeNs));
+  }
+
+  /** The last entry of a directory whose name contains {@code part}. */
+  static Path file(Path directory, String part) throws IOException {
+    return DurableFiles.list(directory).stream()
+        .filter(file -> String.valueOf(file.getFileName()).contains(part))
+        .max(Comparator.naturalOrder())
+        .orElseThrow();
   }
 
   CompletableFuture<?> takeCheckpoint() {

@@ -188,6 +188,11 @@ class CallBacksTest {
       assertThat(modesAfterReport(master, near)).isEqualTo(ALL_IN_STEP);
       assertThat(modesAfterReport(master, near)).isEqualTo(ALL_IN_STEP);
       assertThat(modesAfterReport(master, far)).contains(MemberMode.ERR);
+      assertThat(master.daemons)
+          .flatMap(daemon -> daemon.requests(Request.BodyCase.CALL_BACK))
+          .filteredOn(call -> call.getCallBack().getSet() != 0)
+          .map(call -> call.getPadding().size())
+          .containsOnly(64 << 10);
     }
   }
 

@@ -4,12 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Check;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Injury;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.KvStoreContract;
+import io.lockstep.metadata.server.context.QueryThreads;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -110,6 +115,24 @@ final class RocksKvStoreTest extends KvStoreContract {
       assertThat(RocksKvStore.openCount(former.directory())).isZero();
     }
     assertThat(RocksKvStore.openCount(next.directory())).isZero();
+  }
+
+  @Test
+  void queryThatMeetsDamageIsSentToTheNextLeader() throws IOException {
+    Path path = directory.resolve("a");
+    List<Object> told = new ArrayList<>();
+    try (RocksKvStore store = RocksKvStore.open(path)) {
+      put(store, "k", "v");
+      store.checkpoint(directory.resolve("copy"));
+      new Injury(store.tables().get(0), Injury.Kind.FLIPPED, 3).apply(path);
+      try (KvStore.Snapshot state = store.snapshot()) {
+        new QueryThreads(
+                (session, task) -> task.run(),
+                (what, failure) -> told.add(MasterDamage.in(failure).orElseThrow().part()))
+            .execute(1, () -> get(state, "k"), told::add);
+      }
+    }
+    assertThat(told).containsExactly(ErrorCode.NOT_LEADER, MasterDamage.Part.STATE);
   }
 
   @Test

@@ -84,6 +84,14 @@ final class HeldTimes {
     }
   }
 
+  /** Other mounts may have seen the file without its changes, so those count as made now (P33). */
+  void onArrivingLate(Attributes settled, long wallTimeNs) {
+    if (changedAtNs != 0) {
+      Timestamp now = advance(ChangeTimes.after(Convert.nanos(settled.getCtime()), wallTimeNs));
+      mtime = mtime == null || mtimeChosen ? mtime : now;
+    }
+  }
+
   boolean hasUntoldChoice() {
     return mtimeChosen && needMaster();
   }

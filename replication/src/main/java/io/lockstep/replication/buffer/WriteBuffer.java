@@ -317,6 +317,17 @@ public final class WriteBuffer {
     }
   }
 
+  /** Internal. Dates the changes under a lease that was taken anew (P33). */
+  public void onArrivingLate(Attributes settled, long wallTimeNs) {
+    lock.lock();
+    try {
+      nextVersion();
+      times.onArrivingLate(settled, wallTimeNs);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /**
    * Bytes were lost. The lease ends unclean, and the size on which the members settle is right.
    * This mount sends no more sizes and times to the master.

@@ -215,10 +215,12 @@ final class InodeContent implements FileContent {
       }
       awaitRenewal(offset, source.remaining());
       boolean inHead = pieces.fitsHead(offset, source.remaining());
-      if (inHead) {
-        head.charge(offset, source.remaining());
+      long chargedBytes = inHead ? head.charge(offset, source.remaining()) : 0;
+      try {
+        return writeAll(offset, source, sync, inHead, mapped, begun);
+      } finally {
+        head.endCharge(chargedBytes);
       }
-      return writeAll(offset, source, sync, inHead, mapped, begun);
     } finally {
       if (underWay != null) {
         file.pages().writes().end(underWay);

@@ -152,27 +152,33 @@ final class ObjectContent implements Piece, Allocation.Content {
   }
 
   @Override
-  public void charge(long offset, int length) throws Outcome {
+  public long charge(long offset, int length) throws Outcome {
     if (!quota.isLimited()) {
-      return;
+      return 0;
     }
     long added = file.buffer().addedAtMost(offset, length);
     if (added <= 0) {
-      return;
+      return 0;
     }
     Object waiter = new Object();
     addWaitingWrite(waiter, offset, length);
     try {
       if (quota.tryTake(added)) {
-        return;
+        return added;
       }
       long vacant = vacantBytes(offset, length);
       if (vacant > 0 && !quota.tryTakeExactly(vacant)) {
         throw new Outcome(ErrorCode.QUOTA_EXCEEDED, "");
       }
+      return Math.max(0, vacant);
     } finally {
       file.pages().waiters().remove(waiter);
     }
+  }
+
+  @Override
+  public void endCharge(long bytes) {
+    quota.unclaim(bytes);
   }
 
   /** How many bytes a write of this range would add to the blocks of the file. */

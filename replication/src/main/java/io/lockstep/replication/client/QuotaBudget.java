@@ -5,6 +5,8 @@ import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.ClosedInodes;
 import io.lockstep.replication.writes.FileWrites;
+import io.lockstep.replication.writes.ReportedGrowth;
+import io.lockstep.replication.writes.SharedWrites;
 import io.lockstep.wire.message.GetQuotaRoom;
 import io.lockstep.wire.message.QuotaRoom;
 import io.lockstep.wire.message.RefreshInodes;
@@ -19,40 +21,94 @@ import java.util.function.ToLongFunction;
 
 /**
  * How many bytes this mount may still add to its volume: the room that the master sees, less what
- * the mount has written and not reported. Unreported bytes of other mounts are unknown, so several
- * writers together can exceed the quota. Guarded by its atomic and volatile fields.
+ * the mount has granted and the master may not have counted. Unreported bytes of other mounts are
+ * unknown, so several writers together can exceed the quota.
+ *
+ * <p>A byte passes through these places, and enters each before it leaves the one before. They are
+ * read in the same order, so a byte that moves may count twice, but is never missed:
+ *
+ * <pre>
+ * taken by a call -> doubtful in its file -> unreported in its file -> sent -> in the master's room
+ * </pre>
+ *
+ * <p>Guarded by its atomic fields.
  */
 final class QuotaBudget {
   private static final long UNLIMITED = Long.MAX_VALUE;
+
+  /** A larger room would overflow the sums. */
+  private static final long ROOM_BYTES_MAX = 1L << 62;
+
+  /** How often a call asks again if only bytes that may count twice stand in its way. */
+  private static final int EXACT_TRIES_MAX = 3;
+
+  /** Another call may have taken bytes that it will not need, while it waits for its lease. */
+  private static final long CLAIM_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(200);
+
+  private static final int CLAIM_PAUSES_MAX = 150;
+
   private static final Request ASK =
       Request.newBuilder().setGetQuotaRoom(GetQuotaRoom.getDefaultInstance()).build();
 
-  /** A file whose members are away delays a refusal by this much at most. */
+  /** A file whose members are away delays each try by this much at most. */
   private static final long REPORTS_NS = TimeUnit.SECONDS.toNanos(5);
+
+  /**
+   * A room of the master, as limits of {@link #takenBytes}.
+   *
+   * @param cautious counts doubtful blocks as new
+   * @param exact does not, because an overwriter always has some
+   * @param leftBytesMax what is left if no call or report that is under way adds anything
+   */
+  private record Ceilings(long cautious, long exact, long leftBytesMax) {}
 
   private final MountSession session;
   private final Supplier<List<FileWrites>> files;
   private final ClosedInodes closed;
-  private final AtomicLong leftBytes = new AtomicLong(UNLIMITED);
+  private final ReportedGrowth reports;
 
-  /** Granted to calls of fallocate(2) that are under way, and not yet counted in their files. */
-  private final AtomicLong claimedBytes = new AtomicLong();
+  /** All that calls have ever taken. */
+  private final AtomicLong takenBytes = new AtomicLong();
 
-  QuotaBudget(MountSession session, Supplier<List<FileWrites>> files, ClosedInodes closed) {
+  /** The part of that which their files have counted, or which the calls have not used. */
+  private final AtomicLong unclaimedBytes = new AtomicLong();
+
+  /** Up to here {@link #takenBytes} may rise without a question to the master. */
+  private final AtomicLong ceilingBytes = new AtomicLong(UNLIMITED);
+
+  QuotaBudget(MountSession session, Supplier<List<FileWrites>> files, SharedWrites writes) {
     this.session = session;
     this.files = files;
-    this.closed = closed;
+    this.closed = writes.closed();
+    this.reports = writes.reportedGrowth();
   }
 
+  /** A pushed room may be older than any report, so it never raises the budget of a quota. */
   void onRoom(QuotaRoom room) {
-    closed.setWanted(room.getTakesClosed());
-    leftBytes.set(room.hasBytes() ? left(room) - sum(WriteBuffer::doubtfulBytes) : UNLIMITED);
+    long pushed = ceilings(room, reports.answeredBytes()).cautious();
+    ceilingBytes.updateAndGet(known -> room.hasBytes() ? Math.min(known, pushed) : UNLIMITED);
   }
 
-  private long left(QuotaRoom room) {
-    return room.hasBytes()
-        ? room.getBytes() - claimedBytes.get() - sum(WriteBuffer::unreportedBytes)
-        : UNLIMITED;
+  private Ceilings askRoom() throws Outcome {
+    long countedBytes = reports.answeredBytes();
+    Ceilings room = ceilings(ask(ASK).getQuotaRoom(), countedBytes);
+    ceilingBytes.set(room.cautious());
+    return room;
+  }
+
+  /**
+   * @param countedBytes the part of the reports that the room includes
+   */
+  private Ceilings ceilings(QuotaRoom room, long countedBytes) {
+    closed.setWanted(room.getTakesClosed());
+    if (!room.hasBytes()) {
+      return new Ceilings(UNLIMITED, UNLIMITED, UNLIMITED);
+    }
+    long unclaimed = unclaimedBytes.get();
+    long doubtful = sum(WriteBuffer::doubtfulBytes);
+    long left = Math.min(room.getBytes(), ROOM_BYTES_MAX) - sum(WriteBuffer::unreportedBytes);
+    long exact = unclaimed + left - (reports.sentBytes() - countedBytes);
+    return new Ceilings(exact - doubtful, exact, left);
   }
 
   private long sum(ToLongFunction<WriteBuffer> bytes) {
@@ -60,7 +116,7 @@ final class QuotaBudget {
   }
 
   boolean isLimited() {
-    return leftBytes.get() != UNLIMITED;
+    return ceilingBytes.get() != UNLIMITED;
   }
 
   void onOpened(long inode) {
@@ -75,19 +131,17 @@ final class QuotaBudget {
   }
 
   /**
-   * Asks the master before it refuses, because files may have been deleted since the last renewal.
+   * Asks the master before it refuses, because files may have been deleted since. After this and
+   * the other ways to take bytes, {@link #unclaim} must follow.
    */
   boolean tryTake(long bytes) throws Outcome {
-    if (tryTakeKnown(bytes)) {
-      return true;
-    }
-    onRoom(ask(ASK).getQuotaRoom());
-    return tryTakeKnown(bytes);
+    return tryTakeBelow(ceilingBytes.get(), bytes) || tryTakeBelow(askRoom().cautious(), bytes);
   }
 
-  private boolean tryTakeKnown(long bytes) {
-    return leftBytes.getAndUpdate(left -> left == UNLIMITED || left < bytes ? left : left - bytes)
-        >= bytes;
+  private boolean tryTakeBelow(long ceiling, long bytes) {
+    long before =
+        takenBytes.getAndUpdate(taken -> bytes <= ceiling - taken ? taken + bytes : taken);
+    return bytes <= ceiling - before;
   }
 
   /**
@@ -95,41 +149,34 @@ final class QuotaBudget {
    * may belong to deleted files, and buffered writes may add nothing.
    */
   boolean tryTakeExactly(long bytes) throws Outcome {
-    QuotaRoom room = exactRoom();
-    onRoom(room);
-    // Blocks that have become doubtful meanwhile do not count: an overwriter always has some.
-    if (left(room) < bytes) {
-      return false;
-    }
-    leftBytes.updateAndGet(left -> left == UNLIMITED ? left : left - bytes);
-    return true;
-  }
-
-  /**
-   * Takes bytes for fallocate(2), from the room that the master sees now. {@link #unclaim} must
-   * follow.
-   */
-  boolean tryClaim(long bytes) throws Outcome {
-    return tryClaim(bytes, ask(ASK).getQuotaRoom()) || tryClaim(bytes, exactRoom());
-  }
-
-  private boolean tryClaim(long bytes, QuotaRoom room) {
-    long claimed;
-    do {
-      claimed = claimedBytes.get();
-      if (left(room) < bytes) {
-        return false;
+    int pauses = 0;
+    for (int tries = 0; tries < EXACT_TRIES_MAX + pauses; tries++) {
+      Ceilings room = exactRoom();
+      if (tryTakeBelow(room.exact(), bytes)) {
+        return true;
       }
-    } while (!claimedBytes.compareAndSet(claimed, claimed + bytes));
-    onRoom(room);
-    return true;
+      if (room.leftBytesMax() < bytes) {
+        break;
+      }
+      boolean claimed = takenBytes.get() > unclaimedBytes.get();
+      if (claimed && pauses < CLAIM_PAUSES_MAX && session.waits().tryPause(CLAIM_PAUSE_NS)) {
+        pauses++;
+      }
+    }
+    return false;
   }
 
+  /** Takes bytes for fallocate(2), from the room that the master sees now. */
+  boolean tryClaim(long bytes) throws Outcome {
+    return tryTakeBelow(askRoom().exact(), bytes) || tryTakeExactly(bytes);
+  }
+
+  /** The file has counted these bytes of a call, or the call has not used them. */
   void unclaim(long bytes) {
-    claimedBytes.addAndGet(-bytes);
+    unclaimedBytes.addAndGet(bytes);
   }
 
-  private QuotaRoom exactRoom() throws Outcome {
+  private Ceilings exactRoom() throws Outcome {
     report(
         files.get().stream()
             .filter(file -> file.buffer().untold() != null || !file.buffer().isEmpty())
@@ -142,7 +189,7 @@ final class QuotaBudget {
               .build());
       closed.onConfirmed(inodes);
     }
-    return ask(ASK).getQuotaRoom();
+    return askRoom();
   }
 
   /**

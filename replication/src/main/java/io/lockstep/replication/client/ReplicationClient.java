@@ -146,7 +146,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
             lockSeam,
             inode -> attributesListener.accept(inode),
             this::onConfigChanged);
-    this.quota = new QuotaBudget(this.session, this::files, engine.writes.closed());
+    this.quota = new QuotaBudget(this.session, this::files, engine.writes);
     this.objects = new ObjectReads(this.session, engine.members);
     this.pushes = new LeasePushes(this.session, rides, this::find, this::isOpen);
     this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());
@@ -636,6 +636,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
                 RECALL_LOCKS,
                 RECALL_NAMES,
                 RECALL_DELEGATION,
+                LEAD_ENDED,
                 BODY_NOT_SET -> {}
           }
         });

@@ -62,6 +62,7 @@ final class SessionChanges {
 
   private void learnEpochs(List<SetEpoch> epochs) {
     epochs.forEach(epoch -> engine.members.configs().heardOf(epoch.getSet(), epoch.getEpoch()));
+    epochs.forEach(epoch -> engine.members.avoid(epoch.getSet(), epoch.getAvoidedList()));
     engine.transactions.onSilent(
         epochs.stream()
             .filter(SetEpoch::getSilent)

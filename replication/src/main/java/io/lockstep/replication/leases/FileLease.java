@@ -56,7 +56,7 @@ public final class FileLease implements LeaseChannel.Holder {
   private final LeaseOperations ops;
   private final ArrayDeque<Supplier<List<LockEffect>>> events = new ArrayDeque<>();
   private final LeaseOutages outages;
-  private final Suspension suspension;
+  private final KeptLease suspension;
 
   private LeaseUser user;
   private boolean segment;
@@ -104,7 +104,7 @@ public final class FileLease implements LeaseChannel.Holder {
             ops,
             demand,
             new Events(),
-            operations -> new Suspension(session, lockd, file, pages, operations));
+            operations -> new KeptLease(session, lockd, file, pages, operations));
     this.suspension = outages.suspension();
     this.turns = new WriteTurns(session.nowNs());
   }
@@ -153,7 +153,7 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   /** Internal. By any thread. */
-  public Suspension suspension() {
+  public KeptLease suspension() {
     return suspension;
   }
 

@@ -14,7 +14,7 @@ import java.util.function.Supplier;
  * Decides whether an outage loses the lease of a file or suspends it (I10, P33), and applies that
  * to the eager lock and its operations. Confined to the replication agent.
  */
-final class LeaseOutages implements Suspension.Operations {
+final class LeaseOutages implements KeptLease.Operations {
   /** Executes the effects of the eager lock. */
   interface Owner {
     /** Queues an event behind those under way. */
@@ -30,7 +30,7 @@ final class LeaseOutages implements Suspension.Operations {
   private final LeaseOperations ops;
   private final Demand demand;
   private final Owner owner;
-  private final Suspension suspension;
+  private final KeptLease suspension;
 
   LeaseOutages(
       MountSession session,
@@ -38,7 +38,7 @@ final class LeaseOutages implements Suspension.Operations {
       LeaseOperations ops,
       Demand demand,
       Owner owner,
-      Function<Suspension.Operations, Suspension> newSuspension) {
+      Function<KeptLease.Operations, KeptLease> newSuspension) {
     this.session = session;
     this.lock = lock;
     this.ops = ops;
@@ -47,7 +47,7 @@ final class LeaseOutages implements Suspension.Operations {
     this.suspension = newSuspension.apply(this);
   }
 
-  Suspension suspension() {
+  KeptLease suspension() {
     return suspension;
   }
 

@@ -23,11 +23,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Knows the members of replica sets, sends requests to them, and counts the outstanding reads of
- * each. Any thread may call it. Guarded by its concurrent map.
+ * each. Any thread may call it. Guarded by its concurrent maps.
  */
 public final class Members {
   /** A read over the network costs about as much as waiting for so many reads on this machine. */
   private static final int FAR = 4;
+
+  /** More reads than are ever outstanding, so an avoided member is asked last. */
+  private static final int AVOIDED = 1 << 20;
 
   /**
    * A read of this size is taken for a part of a stream. The kernel reads this much ahead, or more.
@@ -46,6 +49,8 @@ public final class Members {
 
   /** Outstanding reads by address. */
   private final Map<String, ReadLoad> reads = new ConcurrentHashMap<>();
+
+  private final Map<Long, List<Integer>> avoidedBySet = new ConcurrentHashMap<>();
 
   public Members(PeerDirectory peers, ConfigCache configs, Times times) {
     this.peers = peers;
@@ -115,6 +120,16 @@ public final class Members {
     };
   }
 
+  /** Internal. From now on, reads go to these members of the set only if no other one answers. */
+  public void avoid(long set, List<Integer> members) {
+    avoidedBySet.compute(set, (same, before) -> members.isEmpty() ? null : members);
+  }
+
+  private boolean isAvoided(SetView view, int member) {
+    return !avoidedBySet.isEmpty()
+        && avoidedBySet.getOrDefault(view.config().set(), List.of()).contains(member);
+  }
+
   /** See {@link Transfers#sinceProgressNs}. */
   OptionalLong sinceProgressNs(SetView view, int member, long sentNs) {
     return readsAt(view, member).transfers().sinceProgressNs(sentNs, configs.nowNs());
@@ -164,7 +179,10 @@ public final class Members {
       return best;
     }
     List<Member> inStep =
-        view.config().members().stream().filter(member -> member.mode() == MemberMode.RW).toList();
+        view.config().members().stream()
+            .filter(member -> member.mode() == MemberMode.RW)
+            .filter(member -> member.id() == best.id() || !isAvoided(view, member.id()))
+            .toList();
     List<Member> near = inStep.stream().filter(member -> isNear(view, member.id())).toList();
     List<Member> candidates = near.isEmpty() ? inStep : near;
     long stripe = read.getContext().getInode() + read.getOffset() / STRIPE_BYTES;
@@ -201,7 +219,9 @@ public final class Members {
   }
 
   private int load(SetView view, int member) {
-    return readsAt(view, member).outstanding() + (isNear(view, member) ? 0 : FAR);
+    return readsAt(view, member).outstanding()
+        + (isNear(view, member) ? 0 : FAR)
+        + (isAvoided(view, member) ? AVOIDED : 0);
   }
 
   private ReadLoad readsAt(SetView view, int member) {

@@ -32,8 +32,14 @@ public interface Piece {
    */
   Piece under(Consumer<LockOp<?>> owner);
 
-  /** Takes the blocks that a write adds from the quota, or throws QUOTA_EXCEEDED. -1 is the end. */
-  void charge(long offset, int length) throws Outcome;
+  /**
+   * Takes the blocks that a write adds from the quota, or throws QUOTA_EXCEEDED. -1 is the end.
+   * Returns the bytes for {@link #endCharge}.
+   */
+  long charge(long offset, int length) throws Outcome;
+
+  /** The write has ended, so its file counts the blocks from now on. */
+  void endCharge(long bytes);
 
   /** Writes at most one payload, and returns where. An offset of -1 appends. */
   long write(long offset, ByteBuffer bytes, boolean sync, Descriptor.Begun begun) throws Outcome;

@@ -99,10 +99,12 @@ record SegmentedWrite(
         base,
         begun,
         (piece, scoped) -> {
-          if (!charged) {
-            piece.charge(within, part.remaining());
+          long chargedBytes = charged ? 0 : piece.charge(within, part.remaining());
+          try {
+            return piece.write(within, part, sync, scoped);
+          } finally {
+            piece.endCharge(chargedBytes);
           }
-          return piece.write(within, part, sync, scoped);
         });
   }
 }

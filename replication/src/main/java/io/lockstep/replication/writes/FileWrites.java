@@ -595,6 +595,7 @@ public final class FileWrites implements LeaseUser {
     @Override
     public void onRetaken(Attributes settled, Token token) {
       cycles.durable().onUncleanEnd();
+      buffer.onArrivingLate(settled, shared.session().wallTimeNs());
       buffer.retaken(Layouts.ofObject(settled), token);
       owner.begin(token);
     }

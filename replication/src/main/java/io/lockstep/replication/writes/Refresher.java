@@ -4,7 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.buffer.WriteBuffer;
-import io.lockstep.replication.leases.Suspension;
+import io.lockstep.replication.leases.KeptLease;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Convert;
@@ -45,6 +45,7 @@ final class Refresher {
   private final MountSession session;
   private final OwnershipEnds ownershipEnds = new OwnershipEnds();
   private final ClosedInodes closed = new ClosedInodes();
+  private final ReportedGrowth growth = new ReportedGrowth();
   private final Map<WriteCycles, List<Consumer<Boolean>>> wanted = new LinkedHashMap<>();
 
   /** The files that are in a message, each with what waits for the answer. */
@@ -60,6 +61,11 @@ final class Refresher {
   /** By any thread. */
   ClosedInodes closed() {
     return closed;
+  }
+
+  /** By any thread. */
+  ReportedGrowth growth() {
+    return growth;
   }
 
   OwnershipEnds ownershipEnds() {
@@ -93,7 +99,7 @@ final class Refresher {
    *     new token (P33)
    */
   void set(WriteCycles file, SetAttributes change, Consumer<Reply> then, Runnable again) {
-    Suspension lease = file.suspension();
+    KeptLease lease = file.suspension();
     Token token = Convert.token(change.getToken());
     Runnable later = () -> set(file, change, then, again);
     if (!maySend(file)) {
@@ -112,6 +118,7 @@ final class Refresher {
       send(
           List.of(file),
           Request.newBuilder().setSetAttributes(change),
+          countAsSent(file.buffer()),
           fenced,
           reply -> {
             if (fenced.test(reply)) {
@@ -121,6 +128,13 @@ final class Refresher {
             }
           });
     }
+  }
+
+  /** Must come before the file stops counting these bytes as unreported. */
+  private long countAsSent(WriteBuffer buffer) {
+    long grownBytes = Math.max(0, buffer.unreportedBytes());
+    growth.onSending(grownBytes);
+    return grownBytes;
   }
 
   private boolean maySend(WriteCycles file) {
@@ -134,6 +148,7 @@ final class Refresher {
     List<Sent> batch = new ArrayList<>();
     List<Runnable> answers = new ArrayList<>();
     RefreshInodes.Builder body = RefreshInodes.newBuilder();
+    long grownBytes = 0;
     Iterator<WriteCycles> files = wanted.keySet().iterator();
     while (files.hasNext() && batch.size() < BATCH_MAX) {
       WriteCycles file = files.next();
@@ -152,6 +167,7 @@ final class Refresher {
       } else {
         long size = file.rules().reportedSize(buffer.receivedSize(), update.getSize());
         body.addUpdates(update.toBuilder().setSize(size));
+        grownBytes += countAsSent(buffer);
         buffer.onReported(update);
         if (closed.isWanted() && closed.contains(buffer.inode())) {
           body.addClosed(buffer.inode());
@@ -167,6 +183,7 @@ final class Refresher {
       send(
           batch.stream().map(Sent::file).toList(),
           Request.newBuilder().setRefreshInodes(body),
+          grownBytes,
           reply -> false,
           reply -> onRefreshed(batch, Replies.isOk(reply)));
     }
@@ -188,6 +205,7 @@ final class Refresher {
   private void send(
       List<WriteCycles> files,
       Request.Builder request,
+      long grownBytes,
       Predicate<Reply> expected,
       Consumer<Reply> then) {
     List<Runnable> waiting = new ArrayList<>();
@@ -196,6 +214,7 @@ final class Refresher {
         request.build(),
         session.patienceNs(),
         reply -> {
+          growth.onAnswered(grownBytes);
           ErrorCode code = Replies.code(reply);
           if (!code.isOk() && code.advice() != ErrorCode.Advice.FIX && !expected.test(reply)) {
             RareBranch.SIZE_REPORT_UNANSWERED.reach();

@@ -46,6 +46,11 @@ public record SharedWrites(
   }
 
   /** By any thread. */
+  public ReportedGrowth reportedGrowth() {
+    return refresher.growth();
+  }
+
+  /** By any thread. */
   public OwnershipEnds ownershipEnds() {
     return refresher.ownershipEnds();
   }

@@ -3,7 +3,7 @@ package io.lockstep.replication.writes;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.replication.buffer.WriteBuffer;
-import io.lockstep.replication.leases.Suspension;
+import io.lockstep.replication.leases.KeptLease;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.SetAttributes;
@@ -34,14 +34,14 @@ public final class SizeOwner {
 
   private final SharedWrites shared;
   private final WriteBuffer buffer;
-  private final Suspension lease;
+  private final KeptLease lease;
   private volatile Owner owner = Owner.MASTER;
   private volatile Token token = Token.NONE;
 
   /** Incomplete while the owner is {@link Owner#NOBODY}. */
   private volatile CompletableFuture<Void> released = CompletableFuture.completedFuture(null);
 
-  SizeOwner(SharedWrites shared, WriteBuffer buffer, Suspension lease) {
+  SizeOwner(SharedWrites shared, WriteBuffer buffer, KeptLease lease) {
     this.lease = lease;
     this.shared = shared;
     this.buffer = buffer;

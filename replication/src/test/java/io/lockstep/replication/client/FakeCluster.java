@@ -22,6 +22,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.QuotaRoom;
 import io.lockstep.wire.message.ReclaimLeases;
 import io.lockstep.wire.message.ReclaimReply;
 import io.lockstep.wire.message.RefreshInodes;
@@ -147,6 +148,11 @@ public final class FakeCluster implements PeerDirectory {
   final Map<Request.BodyCase, Integer> requests = new EnumMap<>(Request.BodyCase.class);
   final List<ReportMember> reports = new ArrayList<>();
   RefreshInodes.Update lastUpdate = RefreshInodes.Update.getDefaultInstance();
+
+  long quotaBytes;
+
+  /** How long a room is on its way to the mount. */
+  long roomDelayNs;
 
   private final Map<Long, Attributes> inodes = new TreeMap<>();
   SetConfig config;
@@ -343,9 +349,18 @@ public final class FakeCluster implements PeerDirectory {
       case SET_ATTRIBUTES -> setAttributes(request.getSetAttributes(), onReply);
       case GET_SET_CONFIGS -> onReply.accept(configs());
       case REPORT_MEMBER -> report(request.getReportMember(), onReply);
+      case GET_QUOTA_ROOM -> {
+        Reply room = Reply.newBuilder().setQuotaRoom(room()).build();
+        time.schedule(roomDelayNs, () -> onReply.accept(room));
+      }
       case ANSWER_QUERY -> onReply.accept(Replies.OK);
       default -> throw new AssertionError(request);
     }
+  }
+
+  QuotaRoom room() {
+    long usedBytes = inodes.values().stream().mapToLong(Attributes::getAllocated).sum();
+    return QuotaRoom.newBuilder().setBytes(quotaBytes - usedBytes).build();
   }
 
   private void reclaim(long session, ReclaimLeases reclaim, Consumer<Reply> onReply) {

@@ -4,7 +4,9 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ReleaseLeaseItem;
+import io.lockstep.wire.message.RemoveEntry;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
@@ -23,6 +25,9 @@ public final class Lapses {
 
   /** By inode: when an operator cleared a lease that the mount has not released since. */
   private final Map<Long, Long> clearedNs = new TreeMap<>();
+
+  /** By directory and name: the session that has last sent a queued removal. */
+  private final Map<String, Long> removers = new HashMap<>();
 
   private ObjLongConsumer<Predicate<String>> listener = (files, sinceNs) -> {};
   private long endedSession;
@@ -54,6 +59,11 @@ public final class Lapses {
     return hasLostSessionSince(sinceNs) || releasedNs.getOrDefault(inode, -1L) >= sinceNs;
   }
 
+  /** Whether a later session than this one has sent that queued removal, which may be skipped. */
+  public boolean hasRemovedLate(long directory, String name, long session) {
+    return removers.getOrDefault(directory + "/" + name, session) != session;
+  }
+
   /** Called after each event while the mount does not rely on this session. */
   void lookAt(long session) {
     if (session != endedSession && masters.appliedIndex() != appliedIndex) {
@@ -82,6 +92,14 @@ public final class Lapses {
           }
           for (ReleaseLeaseItem item : request.getReleaseLeases().getLeasesList()) {
             onRelease(item.getInode(), item.getClean());
+          }
+          for (ApplyChanges.Change change : request.getApplyChanges().getChangesList()) {
+            if (change.hasRemoveEntry()) {
+              RemoveEntry removal = change.getRemoveEntry();
+              removers.put(
+                  removal.getParent() + "/" + removal.getName().toStringUtf8(),
+                  request.getSession());
+            }
           }
           peers.peer(address).call(request, payload, timeoutNs, onReply);
         };

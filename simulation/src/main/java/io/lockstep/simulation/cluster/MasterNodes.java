@@ -233,8 +233,16 @@ public final class MasterNodes {
 
     @Override
     public void send(String to, Consumer<ModelRaft> message) {
+      send(to, 1, message);
+    }
+
+    @Override
+    public void send(String to, int bytes, Consumer<ModelRaft> message) {
       for (MasterNode node : nodes) {
-        if (node.address().equals(to) && node.host().isUp() && node.log() != null) {
+        if (node.address().equals(to)
+            && node.host().isUp()
+            && node.log() != null
+            && network.fits(from, node.host(), bytes)) {
           network.send(from, node.host(), () -> message.accept(node.log().raft()));
         }
       }

@@ -1,11 +1,13 @@
 package io.lockstep.simulation.cluster;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.raft.ElectionBackoff;
 import io.lockstep.metadata.raft.LeaderLease;
 import io.lockstep.metadata.raft.Votes;
 import io.lockstep.simulation.world.SimHost;
+import io.lockstep.wire.LinkPadding;
 import io.lockstep.wire.message.LogPosition;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -154,6 +156,11 @@ final class ModelRaft {
     List<String> names();
 
     void send(String to, Consumer<ModelRaft> message);
+
+    /** The same for a message that may be too large for its link. */
+    default void send(String to, int bytes, Consumer<ModelRaft> message) {
+      send(to, message);
+    }
   }
 
   /** Receives what this master learns. */
@@ -193,7 +200,13 @@ final class ModelRaft {
   }
 
   private record Append(
-      String from, long order, long term, long previous, long previousTerm, long committed) {}
+      String from,
+      long order,
+      long term,
+      long previous,
+      long previousTerm,
+      long committed,
+      ByteString padding) {}
 
   /** What the leader knows about another master. */
   private static final class Copy {
@@ -214,6 +227,7 @@ final class ModelRaft {
   private final LeaderLease lease = new LeaderLease(ELECTION_NS);
   private final Votes votes = new Votes(ELECTION_NS);
   private final ElectionBackoff backoff = new ElectionBackoff();
+  private final LinkPadding<String> links = LinkPadding.forMasters();
   private final Map<String, Copy> copies = new HashMap<>();
   private Role role = Role.FOLLOWER;
   private String leader = "";
@@ -495,11 +509,19 @@ final class ModelRaft {
     long previous = copy.next - 1;
     List<Entry> entries = List.copyOf(disk.entries.subList((int) previous, disk.entries.size()));
     Append append =
-        new Append(self, ++order, disk.term, previous, disk.termAt(previous), committed);
+        new Append(
+            self,
+            ++order,
+            disk.term,
+            previous,
+            disk.termAt(previous),
+            committed,
+            links.next(to, host.nowNs()));
     long sentNs = host.nowNs();
     LogPosition position = listener.guard().position();
     others.send(
         to,
+        append.padding().size() + entries.stream().mapToInt(entry -> entry.bytes.length).sum(),
         follower -> {
           if (follower.listener.guard().mayFollow(self, position)) {
             follower.onAppend(append, entries, sentNs);
@@ -549,7 +571,9 @@ final class ModelRaft {
     String from = self;
     others.send(
         append.from(),
+        append.padding().size(),
         leading -> {
+          leading.links.onAnswered(from, append.padding(), leading.host.nowNs());
           leading.backoff.onDelay(leading.host.nowNs() - sentNs);
           if (bound) {
             leading.lease.onAnswer(from, sentNs);

@@ -9,7 +9,6 @@ import io.lockstep.storage.server.ReplicaRules;
 import io.lockstep.storage.server.StorageAgents;
 import io.lockstep.storage.server.StorageDaemon;
 import io.lockstep.storage.server.StorageDaemonOptions;
-import io.lockstep.storage.server.Upkeep;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.identity.Role;
 import java.util.List;
@@ -140,7 +139,7 @@ public final class StorageNode {
             usual.heartbeatNs(),
             variants.timing.servers().memberCallNs(),
             TimeUnit.SECONDS.toNanos(30),
-            Upkeep.NONE);
+            variants.upkeep);
     variants.directory.accept(disk.root());
     try {
       daemon =
@@ -155,7 +154,7 @@ public final class StorageNode {
                   variants.healRules,
                   ReplicaRules.PRODUCTION,
                   // Members must agree though some share what others copy.
-                  variants.layers.apply(number % 2 == 0 ? 1 : 0)));
+                  variants.layers.apply(variants.copiedBlocks + (number % 2 == 0 ? 1 : 0))));
     } catch (Outcome e) {
       exit("cannot start: " + e.getMessage());
       return;

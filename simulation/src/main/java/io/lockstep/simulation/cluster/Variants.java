@@ -22,6 +22,7 @@ import io.lockstep.simulation.disk.SimMarkRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.server.Upkeep;
 import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.RowStore;
@@ -54,7 +55,11 @@ public final class Variants {
   Times mountTimes = Times.DEFAULT;
   Timing timing = Timing.USUAL;
   boolean patient = true;
-  IntFunction<LayerRules> layers = blocks -> new SimLayerRules(blocks, InlineLimits.PRODUCTION);
+  int copiedBlocks;
+  private boolean compactsEagerly;
+  IntFunction<LayerRules> layers =
+      blocks -> new SimLayerRules(blocks, InlineLimits.PRODUCTION, compactsEagerly);
+  Upkeep upkeep = Upkeep.NONE;
   LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
   private boolean tinySets;
@@ -141,6 +146,23 @@ public final class Variants {
     return this;
   }
 
+  /** Even the blocks of small files are moved together. */
+  public Variants withEagerCompaction() {
+    compactsEagerly = true;
+    return this;
+  }
+
+  public Variants withUpkeep(Upkeep scrubs) {
+    upkeep = scrubs;
+    return this;
+  }
+
+  /** All members copy objects of so many blocks instead of sharing them, many in one call. */
+  public Variants withCopiedBlocks(int blocks) {
+    copiedBlocks = blocks;
+    return this;
+  }
+
   /** Each object is a file from its first byte, as on a daemon that has no room for more rows. */
   public Variants withoutInline() {
     return withInline(() -> InlineLimits.NO_ROOM);
@@ -148,7 +170,7 @@ public final class Variants {
 
   /** Small objects begin as rows (P35). Each run of a daemon asks for its limits. */
   public Variants withInline(Supplier<InlineLimits> limits) {
-    layers = blocks -> new SimLayerRules(blocks, limits.get());
+    layers = blocks -> new SimLayerRules(blocks, limits.get(), compactsEagerly);
     return this;
   }
 

@@ -53,6 +53,7 @@ public final class SimDisk {
   private long allocationsToFull = -1;
 
   private Runnable fill = () -> {};
+  private boolean refusesWrites;
   private Predicate<Path> broken = path -> false;
   private Predicate<Path> unreadable = path -> false;
   private final List<Observer> observers = new ArrayList<>();
@@ -62,6 +63,8 @@ public final class SimDisk {
   private boolean damaged;
   private long byteNs;
   private long bytesRead;
+  private long badSectorNs;
+  private int badSectorTries;
   private long syncs;
   private int syncFailures;
   private boolean failsOnlyObjects;
@@ -116,6 +119,11 @@ public final class SimDisk {
   /** The length of a file, unnoticed by the daemon; 0 if there is no such file. */
   public long peekLength(Path file) {
     return files.node(file) instanceof SimFile found ? found.size() : 0;
+  }
+
+  /** Whether a block that was given back to the disk may have this byte. */
+  public static boolean isFreed(byte value) {
+    return value == SimFile.SPOILED;
   }
 
   public void observe(Observer next) {
@@ -203,6 +211,12 @@ public final class SimDisk {
     capacityBytes = bytes;
   }
 
+  /** Whether writes to files find no room, even in place, as on a full Btrfs. */
+  public void refuseWrites(boolean refuses) {
+    failed = true;
+    refusesWrites = refuses;
+  }
+
   /** The disk reports that other programs use this share of it. */
   public void foreignShare(double share) {
     foreignShare = share;
@@ -266,10 +280,52 @@ public final class SimDisk {
     return files.damage(kind, random);
   }
 
+  /** Makes the sector at this offset unreadable, until it is written whole. False in a hole. */
+  public boolean breakSector(Path file, int offset) {
+    damaged = true;
+    return files.node(file) instanceof SimFile found && found.breakSector(offset);
+  }
+
+  /** The same for a random sector of an object or a layer. False if none was hit. */
+  public boolean breakSector() {
+    damaged = true;
+    List<SimFile> objects = files.objects();
+    objects.removeIf(file -> file.size() == 0);
+    if (objects.isEmpty()) {
+      return false;
+    }
+    SimFile file = objects.get(random.nextInt(objects.size()));
+    return file.breakSector(random.nextInt(file.size()));
+  }
+
+  /** How long each try of a bad sector holds up an agent from now on. */
+  public void badSectorNs(long durationNs) {
+    badSectorNs = durationNs;
+  }
+
+  /** The bad sectors that objects and layers have now. */
+  public int badSectors() {
+    return files.objects().stream().distinct().mapToInt(SimFile::badSectors).sum();
+  }
+
+  /** How often bad sectors were tried so far. */
+  public int badSectorTries() {
+    return badSectorTries;
+  }
+
   /** Damages the row of this inline object. False if it has none, or that is not durable. */
   public boolean damageRow(ObjectKey object, Damage kind) {
     damaged = true;
     return rows.damage(InlineRow.key(object), kind, random);
+  }
+
+  /** The pages that begin with these bytes. From now on, the disk counts as damaged. */
+  public List<StoredPage> pagesToDamage(byte[] start) {
+    damaged = true;
+    return files.objects().stream()
+        .distinct()
+        .flatMap(file -> file.pagesWith(start).mapToObj(offset -> new StoredPage(file, offset)))
+        .toList();
   }
 
   /** The content of one disk at one instant. Immutable. */
@@ -342,6 +398,12 @@ public final class SimDisk {
     observers.forEach(news);
   }
 
+  IOException onBadSector() {
+    badSectorTries++;
+    spend(badSectorNs);
+    return new IOException("Input/output error");
+  }
+
   void onRead(int bytes) {
     bytesRead += bytes;
     spend(bytes * byteNs);
@@ -401,6 +463,12 @@ public final class SimDisk {
 
   long freeInodes() {
     return Math.max(0, totalInodes - files.inodes());
+  }
+
+  void beforeWrite() throws IOException {
+    if (refusesWrites) {
+      throw new IOException("No space left on device");
+    }
   }
 
   void take(long bytes) throws IOException {

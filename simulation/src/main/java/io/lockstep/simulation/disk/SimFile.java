@@ -8,6 +8,8 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The bytes of one file: as programs see them, as they are durable on the disk, and the changes
@@ -48,6 +50,9 @@ final class SimFile implements SimFileSystem.Node {
   /** Pages that were ever written: the others are holes, of which a disk stores nothing. */
   private final BitSet written = new BitSet();
 
+  /** Pages that cannot be read until they are written whole, or freed. */
+  private final BitSet bad = new BitSet();
+
   private boolean locked;
   private boolean syncFailed;
 
@@ -85,7 +90,11 @@ final class SimFile implements SimFileSystem.Node {
   int write(ByteBuffer source, long offset) throws IOException {
     disk.onOperation();
     byte[] bytes = new byte[source.remaining()];
+    readPageCutAt(Math.min(offset, current.length));
+    readPageCutAt(offset + bytes.length);
+    disk.beforeWrite();
     disk.take(Math.max(0, offset + bytes.length - current.length));
+    mend(new Range(offset, offset + bytes.length));
     source.get(bytes);
     disk.onWrite(bytes.length);
     Change change = new Change(offset, bytes);
@@ -102,6 +111,8 @@ final class SimFile implements SimFileSystem.Node {
   void truncate(long size) throws IOException {
     disk.onOperation();
     if (size < current.length) {
+      readPageCutAt(size);
+      mend(new Range(size, Long.MAX_VALUE));
       disk.take(size - current.length);
       current = Arrays.copyOf(current, (int) size);
       unsynced.add(new Change(size, null));
@@ -110,11 +121,49 @@ final class SimFile implements SimFileSystem.Node {
     }
   }
 
-  int read(ByteBuffer target, long offset) {
+  /** Makes the sector at this offset bad. False if the disk stores nothing there. */
+  boolean breakSector(int offset) {
+    boolean stored =
+        offset < Math.min(current.length, durable.length) && written.get(offset / PAGE_BYTES);
+    if (stored) {
+      bad.set(offset / PAGE_BYTES);
+    }
+    return stored;
+  }
+
+  int badSectors() {
+    return bad.cardinality();
+  }
+
+  boolean hasBadSector(Range bytes) {
+    return !bad.isEmpty() && bad.stream().anyMatch(page -> page(page).overlaps(bytes));
+  }
+
+  private static Range page(long index) {
+    return new Range(index * PAGE_BYTES, (index + 1) * PAGE_BYTES);
+  }
+
+  /** The kernel reads a page before it changes a part of it. */
+  private void readPageCutAt(long offset) throws IOException {
+    if (offset % PAGE_BYTES != 0 && bad.get((int) (offset / PAGE_BYTES))) {
+      throw disk.onBadSector();
+    }
+  }
+
+  private void mend(Range bytes) {
+    for (int at = bad.nextSetBit(0); at >= 0; at = bad.nextSetBit(at + 1)) {
+      bad.set(at, page(at).offset() < bytes.offset() || page(at).end() > bytes.end());
+    }
+  }
+
+  int read(ByteBuffer target, long offset) throws IOException {
     if (offset >= current.length) {
       return -1;
     }
     int count = (int) Math.min(target.remaining(), current.length - offset);
+    if (hasBadSector(new Range(offset, offset + count))) {
+      throw disk.onBadSector();
+    }
     target.put(current, (int) offset, count);
     disk.onRead(count);
     return count;
@@ -194,11 +243,15 @@ final class SimFile implements SimFileSystem.Node {
 
   /** Overwrites a range at once, durably, and whatever faults the disk has. */
   void spoil(Range range) {
+    mend(range);
     fill(range, SPOILED_PAGE);
   }
 
   void zeroPage(Random random) {
-    int offset = random.nextInt(current.length) / PAGE_BYTES * PAGE_BYTES;
+    zeroPage(random.nextInt(current.length) / PAGE_BYTES * PAGE_BYTES);
+  }
+
+  void zeroPage(int offset) {
     fill(new Range(offset, (long) offset + PAGE_BYTES), HOLE);
   }
 
@@ -223,12 +276,28 @@ final class SimFile implements SimFileSystem.Node {
     if (!stored || current[at] != durable[at]) {
       return false;
     }
-    byte flipped = (byte) (current[at] ^ 1 << random.nextInt(8));
+    flipBit(at);
+    return true;
+  }
+
+  void flipBit(int at) {
+    byte flipped = (byte) (current[at] ^ 1 << at % Byte.SIZE);
     current = current.clone();
     durable = durable.clone();
     current[at] = flipped;
     durable[at] = flipped;
-    return true;
+  }
+
+  /** The offsets of the durable pages that begin with these bytes. */
+  IntStream pagesWith(byte[] start) {
+    int last = Math.min(current.length, durable.length) - start.length;
+    return IntStream.iterate(0, at -> at <= last, at -> at + PAGE_BYTES)
+        .filter(
+            at ->
+                Stream.of(current, durable)
+                    .allMatch(
+                        bytes ->
+                            Arrays.equals(bytes, at, at + start.length, start, 0, start.length)));
   }
 
   private static byte[] applyWhole(byte[] to, Change change) {

@@ -15,6 +15,7 @@ import java.util.List;
 public class SimLayerRules extends LayerRules {
   private final int copiedBlocksMax;
   private final InlineLimits inlineLimits;
+  private final boolean compactsEagerly;
 
   /** Without inline objects. */
   public SimLayerRules(int copiedBlocksMax) {
@@ -22,6 +23,14 @@ public class SimLayerRules extends LayerRules {
   }
 
   public SimLayerRules(int copiedBlocksMax, InlineLimits inlineLimits) {
+    this(copiedBlocksMax, inlineLimits, false);
+  }
+
+  /**
+   * @param compactsEagerly whether blocks are moved to save even one read
+   */
+  public SimLayerRules(int copiedBlocksMax, InlineLimits inlineLimits, boolean compactsEagerly) {
+    this.compactsEagerly = compactsEagerly;
     this.inlineLimits = inlineLimits;
     this.copiedBlocksMax = copiedBlocksMax;
   }
@@ -29,6 +38,11 @@ public class SimLayerRules extends LayerRules {
   @Override
   protected int copiedBlocksMax() {
     return copiedBlocksMax;
+  }
+
+  @Override
+  protected int savedReadsMin() {
+    return compactsEagerly ? 1 : super.savedReadsMin();
   }
 
   @Override
@@ -54,6 +68,12 @@ public class SimLayerRules extends LayerRules {
     if (system.node((SimPath) file) instanceof SimFile found) {
       ranges.forEach(found::spoil);
     }
+  }
+
+  @Override
+  protected boolean isCached(Path file, Range bytes) {
+    return !(((SimFileSystem) file.getFileSystem()).node(file) instanceof SimFile found
+        && found.hasBadSector(bytes));
   }
 
   @Override

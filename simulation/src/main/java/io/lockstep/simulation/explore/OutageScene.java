@@ -3,7 +3,6 @@ package io.lockstep.simulation.explore;
 import static io.lockstep.simulation.explore.OutageVariant.ADOPTS_TENURE;
 import static io.lockstep.simulation.explore.OutageVariant.ANY_TENURE_INHERITS;
 import static io.lockstep.simulation.explore.OutageVariant.EARLY_CHANGES;
-import static io.lockstep.simulation.explore.OutageVariant.FIRST_TOKEN;
 import static io.lockstep.simulation.explore.OutageVariant.INHERITS_ONCE;
 import static io.lockstep.simulation.explore.OutageVariant.KEEPS_DELEGATION;
 import static io.lockstep.simulation.explore.OutageVariant.KEEPS_GUARDED_WORK;
@@ -11,7 +10,6 @@ import static io.lockstep.simulation.explore.OutageVariant.NAMES_LATEST;
 import static io.lockstep.simulation.explore.OutageVariant.NOTES_GRANTS;
 import static io.lockstep.simulation.explore.OutageVariant.NO_ANSWERS;
 import static io.lockstep.simulation.explore.OutageVariant.NO_NOTES;
-import static io.lockstep.simulation.explore.OutageVariant.NO_WRITER_TOKEN;
 import static io.lockstep.simulation.explore.OutageVariant.OLD_REPORT;
 import static io.lockstep.simulation.explore.OutageVariant.QUERY_CONFLICTS;
 import static io.lockstep.simulation.explore.OutageVariant.REMOVES_WRITTEN;
@@ -20,6 +18,7 @@ import static io.lockstep.simulation.explore.OutageVariant.UNCHECKED_BYTES;
 import static io.lockstep.simulation.explore.OutageVariant.UNCHECKED_NAMES;
 import static io.lockstep.simulation.explore.OutageVariant.UNSEEN_END;
 
+import io.lockstep.replication.suspension.SuspensionEffect;
 import io.lockstep.simulation.explore.World.Violation;
 import java.util.Arrays;
 import java.util.Collections;
@@ -28,7 +27,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * A model of how a mount outlasts an outage (P32, P33). It runs no production code.
+ * How a mount outlasts an outage (P32, P33). Its lease is the product's, in an {@link
+ * ExploredLease}. Sessions, locks and the log are models.
  *
  * <p>Mount A holds a lock. Under it, A has written bytes to one file and removed another, and has
  * sent neither change. Mount B never loses the master, and does whatever lockd lets it. A request
@@ -42,6 +42,8 @@ final class OutageScene {
     INHERIT(Kind.REQUEST, "A opens an heir"),
     CLAIM(Kind.REQUEST, "A claims its lock"),
     SEND_NAME(Kind.REQUEST, "A sends its removal"),
+    DROP_PAGES(Kind.OTHER, "the kernel of A drops its pages"),
+    RELEASE(Kind.REQUEST, "A releases its lease"),
     TAKE_LEASE(Kind.REQUEST, "A takes a new lease"),
     CHECK_RELEASED(Kind.OTHER, "A asks whether its bytes may arrive late"),
     SEND_BYTES(Kind.REQUEST, "A sends its bytes"),
@@ -91,14 +93,13 @@ final class OutageScene {
   }
 
   private enum Fact {
-    // What A knows. A lease is checked when the kept bytes may go under it.
-    HAS_LEASE,
-    LEASE_CHECKED,
+    // What A knows.
     KNOWS_TERM,
     // The log. A session that is not open has left an estate.
     OPEN,
     DELEGATED,
     ANSWER_STORED,
+    NAME_NOTED,
     // lockd.
     IN_GRACE,
     LEASED_TO_A,
@@ -112,6 +113,7 @@ final class OutageScene {
     NAME_ARRIVED,
     NAME_MISSED,
     NAME_OVERTAKEN,
+    NAME_SEEN,
     CLEARED_UNNOTICED,
     SOMETHING_ENDED,
     MAY_LOSE_ALL
@@ -121,15 +123,9 @@ final class OutageScene {
   private static final int LEASE_ENDS = 16;
 
   private final OutageVariant variant;
+  private final ExploredLease lease;
   private EnumSet<Fact> facts =
-      EnumSet.of(
-          Fact.HAS_LEASE,
-          Fact.LEASE_CHECKED,
-          Fact.KNOWS_TERM,
-          Fact.OPEN,
-          Fact.DELEGATED,
-          Fact.LEASED_TO_A,
-          Fact.LOCKED_BY_A);
+      EnumSet.of(Fact.KNOWS_TERM, Fact.OPEN, Fact.DELEGATED, Fact.LEASED_TO_A, Fact.LOCKED_BY_A);
   private List<Violation> violations = List.of();
 
   private Phase phase = Phase.RUNNING;
@@ -138,7 +134,6 @@ final class OutageScene {
   private Fate name = Fate.KEPT;
   private int ownSession;
   private int ownTenure;
-  private int ownToken;
 
   /** The end from which on B could take the lock, or miss the removal. */
   private int lockEnd;
@@ -155,13 +150,18 @@ final class OutageScene {
   private int quietEnds;
 
   OutageScene(OutageVariant variant) {
+    this(variant, new ExploredLease());
+  }
+
+  private OutageScene(OutageVariant variant, ExploredLease lease) {
+    this.lease = lease;
     this.variant = variant;
   }
 
   boolean allows(Event event) {
     boolean grants = !is(Fact.IN_GRACE);
     boolean renews = phase == Phase.RUNNING || phase == Phase.PAUSED;
-    boolean writes = phase == Phase.RUNNING && bytes == Fate.KEPT;
+    boolean runs = phase == Phase.RUNNING;
     boolean directoryIsFree = !is(Fact.OPEN) || !is(Fact.DELEGATED);
     return switch (event) {
       case RENEW -> renews || (phase == Phase.CLAIMING && !is(Fact.OPEN));
@@ -171,9 +171,11 @@ final class OutageScene {
       case SEND_NAME ->
           name == Fate.KEPT
               && (phase == Phase.RUNNING || (variant == EARLY_CHANGES && allows(Event.CLAIM)));
-      case TAKE_LEASE -> writes && grants && !is(Fact.HAS_LEASE);
-      case CHECK_RELEASED -> writes && is(Fact.HAS_LEASE) && !is(Fact.LEASE_CHECKED);
-      case SEND_BYTES, GIVE_UP -> writes && is(Fact.LEASE_CHECKED);
+      case DROP_PAGES -> lease.awaits(SuspensionEffect.DROP_PAGES);
+      case RELEASE -> runs && lease.awaits(SuspensionEffect.RELEASE);
+      case TAKE_LEASE -> runs && grants && lease.awaits(SuspensionEffect.ASK);
+      case CHECK_RELEASED -> runs && lease.awaits(SuspensionEffect.CHECK_LOCKS);
+      case SEND_BYTES, GIVE_UP -> lease.maySend();
       case UNLOCK -> lock == Fate.KEPT;
       case B_LOCKS -> grants && !is(Fact.LOCKED_BY_A) && !is(Fact.LOCKED_BY_B);
       case B_UNLOCKS -> is(Fact.LOCKED_BY_B);
@@ -188,7 +190,7 @@ final class OutageScene {
   }
 
   OutageScene after(Event event, boolean answered) {
-    OutageScene next = new OutageScene(variant);
+    OutageScene next = new OutageScene(variant, new ExploredLease(lease));
     next.facts = facts.clone();
     next.phase = phase;
     next.lock = lock;
@@ -196,7 +198,7 @@ final class OutageScene {
     next.name = name;
     next.ownSession = ownSession;
     next.ownTenure = ownTenure;
-    next.ownToken = ownToken;
+
     next.lockEnd = lockEnd;
     next.bytesEnd = bytesEnd;
     next.session = session;
@@ -205,8 +207,33 @@ final class OutageScene {
     next.writerToken = writerToken;
     next.quietEnds = quietEnds;
     next.apply(event, answered);
+    if (next.bytes != Fate.KEPT || next.lease.isGone()) {
+      next.bytes = lose(next.bytes);
+      next.lease.end();
+    }
     next.checkPromises();
+    next.forgetFinished();
     return next;
+  }
+
+  /** Scenes that differ only in the history of finished work have the same future. */
+  private void forgetFinished() {
+    if (bytes != Fate.KEPT) {
+      token = 0;
+      writerToken = 0;
+      bytesEnd = 0;
+      quietEnds &= (1 << LEASE_ENDS) - 1;
+      clear(Fact.LEASED_TO_A, Fact.BYTES_ARRIVED, Fact.BYTES_MISSED);
+    }
+    if (name != Fate.KEPT) {
+      clear(
+          Fact.NAME_NOTED,
+          Fact.NAME_SEEN,
+          Fact.NAME_MISSED,
+          Fact.NAME_ARRIVED,
+          Fact.DELEGATED,
+          Fact.ANSWER_STORED);
+    }
   }
 
   private void apply(Event event, boolean answered) {
@@ -216,6 +243,8 @@ final class OutageScene {
       case INHERIT -> inherit(answered);
       case CLAIM -> claim(answered);
       case SEND_NAME -> sendName(answered);
+      case DROP_PAGES -> dropPages();
+      case RELEASE -> release(answered);
       case TAKE_LEASE -> takeLease(answered);
       case CHECK_RELEASED -> checkReleased();
       case SEND_BYTES -> sendBytes(answered);
@@ -236,15 +265,11 @@ final class OutageScene {
         writerToken = ++token;
         set(Fact.BYTES_OVERTAKEN);
       }
-      case B_LISTS -> {
-        setIf(is(Fact.LOCKED_BY_B), Fact.NAME_MISSED);
-        if (variant == QUERY_CONFLICTS) {
-          clear(Fact.DELEGATED);
-        }
-      }
-      case B_REPLACES, B_REWRITES -> {
+      case B_LISTS -> list();
+      case B_REWRITES -> see(variant != REMOVES_WRITTEN);
+      case B_REPLACES -> {
         set(Fact.NAME_OVERTAKEN);
-        if (variant != (event == Event.B_REPLACES ? KEEPS_DELEGATION : REMOVES_WRITTEN)) {
+        if (variant != KEEPS_DELEGATION) {
           clear(Fact.DELEGATED);
         }
       }
@@ -265,11 +290,38 @@ final class OutageScene {
         clear(Fact.LOCKED_BY_A);
         set(Fact.MAY_LOSE_ALL, Fact.CLEARED_UNNOTICED);
       }
-      case GIVE_UP -> {
-        clear(Fact.HAS_LEASE, Fact.LEASE_CHECKED, Fact.LEASED_TO_A);
-        bytesEnd = LEASE_ENDS + token;
-        seeEnd(bytesEnd);
-      }
+      case GIVE_UP -> lease.giveWay();
+    }
+  }
+
+  private void list() {
+    setIf(is(Fact.LOCKED_BY_B), Fact.NAME_MISSED);
+    see(variant != OutageVariant.REMOVES_SEEN);
+    if (variant == QUERY_CONFLICTS) {
+      clear(Fact.DELEGATED);
+    }
+  }
+
+  private void see(boolean noted) {
+    if (is(Fact.DELEGATED) && !is(Fact.NAME_ARRIVED)) {
+      set(Fact.NAME_SEEN);
+      setIf(noted, Fact.NAME_NOTED);
+    }
+  }
+
+  /** From now on A does not report the lease. If its session has expired, that was the end. */
+  private void dropPages() {
+    lease.onPagesDropped();
+    if (is(Fact.OPEN)) {
+      bytesEnd = LEASE_ENDS + token;
+      seeEnd(bytesEnd);
+    }
+  }
+
+  private void release(boolean answered) {
+    clear(Fact.LEASED_TO_A);
+    if (answered) {
+      lease.onReleased();
     }
   }
 
@@ -293,7 +345,7 @@ final class OutageScene {
     clear(Fact.CLEARED_UNNOTICED);
     if (!is(Fact.OPEN)) {
       phase = Phase.ENDED;
-      clear(Fact.HAS_LEASE, Fact.LEASE_CHECKED);
+      lease.onExpired(true);
       return;
     }
     if (ownTenure != tenure && variant != ADOPTS_TENURE) {
@@ -307,7 +359,7 @@ final class OutageScene {
   private void report(boolean answered) {
     if (is(Fact.IN_GRACE)) {
       setIf(lock == Fate.KEPT, Fact.LOCKED_BY_A);
-      setIf(is(Fact.HAS_LEASE), Fact.LEASED_TO_A);
+      setIf(lease.isReported(), Fact.LEASED_TO_A);
       clear(Fact.IN_GRACE, Fact.CLEARED_UNNOTICED);
     }
     if (answered) {
@@ -315,9 +367,7 @@ final class OutageScene {
       if (lock == Fate.KEPT && !is(Fact.LOCKED_BY_A)) {
         loseAll();
       }
-      if (!is(Fact.LEASED_TO_A)) {
-        clear(Fact.HAS_LEASE, Fact.LEASE_CHECKED);
-      }
+      lease.onReported(is(Fact.LEASED_TO_A));
     }
   }
 
@@ -357,6 +407,10 @@ final class OutageScene {
   private void sendName(boolean answered) {
     if (!is(Fact.ANSWER_STORED) && is(Fact.DELEGATED)) {
       checkArrival(Fact.NAME_OVERTAKEN, Fact.NAME_MISSED);
+      forbid(
+          is(Fact.NAME_SEEN) && !is(Fact.NAME_NOTED),
+          "overwrites",
+          "A removes a file on which B relies.");
       forbid(is(Fact.NAME_ARRIVED), "runs twice", "The log executes the removal again.");
       set(Fact.NAME_ARRIVED, Fact.ANSWER_STORED);
     }
@@ -368,21 +422,21 @@ final class OutageScene {
   private void takeLease(boolean answered) {
     token++;
     set(Fact.LEASED_TO_A);
-    if (answered && writerToken > ownToken && variant != NO_WRITER_TOKEN) {
-      bytes = Fate.LOST;
-    } else if (answered) {
-      ownToken = variant == FIRST_TOKEN ? ownToken : token;
-      set(Fact.HAS_LEASE);
+    // A variant lacks its rule because the grant misleads the product.
+    int told =
+        switch (variant) {
+          case NO_WRITER_TOKEN -> 0;
+          case FIRST_TOKEN -> writerToken > 0 ? token : 0;
+          default -> writerToken;
+        };
+    if (answered) {
+      lease.onOffered(token, told);
     }
   }
 
   private void checkReleased() {
-    if (lock != Fate.DONE || isQuietSince(bytesEnd) || variant == UNCHECKED_BYTES) {
-      set(Fact.LEASE_CHECKED);
-      bytesEnd = session;
-    } else {
-      bytes = Fate.LOST;
-    }
+    lease.onChecked(lock != Fate.DONE || isQuietSince(bytesEnd) || variant == UNCHECKED_BYTES);
+    bytesEnd = session;
   }
 
   private void sendBytes(boolean answered) {
@@ -403,6 +457,7 @@ final class OutageScene {
 
   private void pause() {
     phase = phase == Phase.RUNNING ? Phase.PAUSED : phase;
+    lease.onExpired(false);
   }
 
   private void loseAll() {
@@ -475,15 +530,15 @@ final class OutageScene {
       bits |= 1 << fact.ordinal();
     }
     int[] own = {phase.ordinal(), lock.ordinal(), bytes.ordinal(), name.ordinal(), bits};
-    int[] known = {ownSession, ownTenure, ownToken, lockEnd, bytesEnd};
+    int[] known = {ownSession, ownTenure, lockEnd, bytesEnd};
     int[] master = {session, tenure, token, writerToken, quietEnds};
-    return Arrays.toString(own) + Arrays.toString(known) + Arrays.toString(master);
+    return Arrays.toString(own) + Arrays.toString(known) + Arrays.toString(master) + lease.key();
   }
 
   @Override
   public String toString() {
-    return "%s: lock %s, bytes %s, removal %s"
-        .formatted(phase, lock, bytes, name)
+    return "%s: lock %s, bytes %s, removal %s, lease %s"
+        .formatted(phase, lock, bytes, name, lease)
         .toLowerCase(Locale.ROOT);
   }
 }

@@ -38,6 +38,8 @@ enum OutageVariant {
   KEEPS_DELEGATION,
   /** A late removal takes a file that another mount has written. */
   REMOVES_WRITTEN,
+  /** A late removal takes a file that another mount has listed. */
+  REMOVES_SEEN,
   /** Another mount's query ends the delegation of an estate. */
   QUERY_CONFLICTS,
   /** Kept bytes are sent whatever the writer token is. */

@@ -22,6 +22,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.ScrubRow;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -101,8 +102,16 @@ public final class Convergence {
       if (node.isDiskMissing()) {
         continue;
       }
+      // A block that the disk could not read for a while has counted as wrong, too.
+      Map<Long, Long> excused = new HashMap<>();
+      if (node.disk().hasRefusedFiles()) {
+        scrub(node, false).forEach(row -> excused.put(row.getSet(), row.getWrongBlocks()));
+      }
       scrub(node).stream()
-          .filter(row -> row.getWrongBlocks() > 0)
+          .filter(
+              row ->
+                  row.getWrongBlocks() > excused.getOrDefault(row.getSet(), 0L)
+                      || row.getLostBlocks() + row.getPostponedBlocks() > 0)
           .forEach(row -> wrong.add("wrong checksums on " + node.host().name() + ": " + row));
     }
     return wrong;

@@ -236,7 +236,7 @@ final class CopyWatch {
             && theirs.isSettled()
             && (vouches(one, its, other) || vouches(other, theirs, one));
     int at = mustBeEqual ? Arrays.mismatch(one.bytes(), other.bytes()) : -1;
-    if (at >= 0 && !isBeingDeleted(one.key())) {
+    if (at >= 0 && !isBeingDeleted(one.key()) && !mayBeFreed(one, at) && !mayBeFreed(other, at)) {
       report(
           one,
           "I13 "
@@ -247,6 +247,19 @@ final class CopyWatch {
               + at
               + ", and no mark says so");
     }
+  }
+
+  /**
+   * An unreadable last block is freed before it is written again (I16). A power cut in between
+   * leaves it damaged, as it was, and its checksum shows that.
+   */
+  private static boolean mayBeFreed(DiskCopy copy, int offset) {
+    int block = offset / Limits.BLOCK_BYTES;
+    return copy.wasUnreadable()
+        && block == copy.bytes().length / Limits.BLOCK_BYTES
+        && offset < copy.bytes().length
+        && SimDisk.isFreed(copy.bytes()[offset])
+        && StoredRows.checkedBlocks(copy).get(block);
   }
 
   /** A record in the log then replaces the marks, until every member has deleted its copy (P15). */

@@ -305,6 +305,9 @@ public final class InvariantWatch implements Part {
     } else if (request.hasPullObject()) {
       copies.onOffered(
           copy(host, request.getPullObject().getSet(), request.getPullObject().getInode()));
+    } else if (request.getCastBallot().getWithBytes()) {
+      copies.onOffered(
+          copy(host, request.getCastBallot().getSet(), request.getCastBallot().getInode()));
     }
   }
 

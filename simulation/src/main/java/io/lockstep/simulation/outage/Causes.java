@@ -23,6 +23,8 @@ final class Causes {
   enum Scope {
     /** All unsent work and all calls under way, but no lock on a file without such work. */
     WORK,
+    /** The late removals that follow a dropped creation. */
+    REMOVALS,
     LOCKS,
     DELETED_FILES
   }
@@ -49,6 +51,10 @@ final class Causes {
   /** Another mount has changed or locked something, by a call that began at this time. */
   void add(Object subject, long beganNs) {
     sinceNs.merge(subject, beganNs, Math::min);
+  }
+
+  boolean has(Object subject) {
+    return sinceNs.containsKey(subject);
   }
 
   void onLocking() {

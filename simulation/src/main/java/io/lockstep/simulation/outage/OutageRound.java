@@ -101,6 +101,10 @@ public final class OutageRound {
     cluster.network().stalls(SimNetwork.Stalls.NONE);
     cluster.mounts().forEach(mount -> runCalmly(mount, "return", this::awaitReturn));
     judge();
+    if (causes.values().stream().anyMatch(Causes::hasLostSession)) {
+      // Such a mount may refuse removals for 2 s after its return, which would fail the next round.
+      runCalmly(victim, "pause", program -> victim.fibers().sleep(2 * SECOND_NS));
+    }
     return outages.count();
   }
 

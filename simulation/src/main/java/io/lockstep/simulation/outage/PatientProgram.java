@@ -13,9 +13,9 @@ import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -177,8 +177,9 @@ final class PatientProgram {
     }
   }
 
-  Set<String> list(long directory) throws Outcome {
-    Set<String> names = new TreeSet<>();
+  /** The inodes by their names. */
+  Map<String, Long> list(long directory) throws Outcome {
+    Map<String, Long> names = new TreeMap<>();
     long handle = vfs.directories().open(directory);
     try {
       run(
@@ -189,7 +190,8 @@ final class PatientProgram {
                       handle,
                       2,
                       chance.nextBoolean(),
-                      (entry, inode, type, next, attributes) -> names.add(entry.toStringUtf8())));
+                      (entry, inode, type, next, attributes) ->
+                          names.put(entry.toStringUtf8(), inode) == null));
     } finally {
       vfs.directories().release(handle);
     }

@@ -17,6 +17,8 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
 
 /**
  * Makes, renames and removes small files in one directory, fast enough to be written behind (P18).
@@ -40,6 +42,7 @@ final class TreeJob implements Job {
   /** The directory after each step that has begun. */
   private final List<Map<String, Entry>> states = new ArrayList<>(List.of(Map.of()));
 
+  private final Unlinks unlinks = new Unlinks();
   private Causes causes;
   private long directory;
   private int returned;
@@ -88,7 +91,7 @@ final class TreeJob implements Job {
       sync(program);
     } catch (Outcome e) {
       failed = true;
-      program.onFailed(e, List.of(Causes.Scope.WORK, this));
+      program.onFailed(e, List.of(Causes.Scope.WORK, this, unlinks, Causes.Scope.REMOVALS));
     }
   }
 
@@ -101,13 +104,13 @@ final class TreeJob implements Job {
     Vfs vfs = program.vfs;
     int dice = program.chance.nextInt(waits ? 12 : 8);
     // The kernel looks each name up first.
-    Optional<Attributes> found = find(program, directory, file);
-    if (found.isPresent() != next.containsKey(file)) {
-      throw new Outcome(ErrorCode.IO_ERROR, "the mount does not show its own change");
-    } else if (found.isEmpty()) {
+    Optional<Attributes> found = findOwn(program, file);
+    if (found.isEmpty()) {
+      unlinks.onCreation(file, returned);
       next.put(file, new Entry((byte) (1 + returned % 100), 0644));
       write(program, file, EXCLUSIVE, next.get(file).value);
     } else if (dice < 6) {
+      unlinks.onUnlink(file, found.get().getInode(), returned);
       next.remove(file);
       program.run(
           "unlink of " + file,
@@ -121,6 +124,7 @@ final class TreeJob implements Job {
               vfs.setAttributes(
                   PatientProgram.ROOT, found.get().getInode(), new AttributeChange().mode(mode)));
     } else if (dice < 11) {
+      findOwn(program, target);
       next.put(target, next.remove(file));
       program.run(
           "rename of " + file + " to " + target,
@@ -136,6 +140,14 @@ final class TreeJob implements Job {
     }
     returned++;
     inUse = List.of();
+  }
+
+  private Optional<Attributes> findOwn(PatientProgram program, String file) throws Outcome {
+    Optional<Attributes> found = find(program, directory, file);
+    if (found.isPresent() != states.get(returned).containsKey(file)) {
+      throw new Outcome(ErrorCode.IO_ERROR, "the mount does not show its own change");
+    }
+    return found;
   }
 
   private static String anyName(PatientProgram program) {
@@ -184,34 +196,73 @@ final class TreeJob implements Job {
     int syncedBefore = synced;
     long sinceNs = syncedNs;
     return (reader, parent) -> {
+      long beganNs = reader.nowNs();
       long inode = reader.lookup(parent, name).getInode();
-      Set<String> listed = reader.list(inode);
-      requireNames(
-          listed,
-          behind && owner.lapses().hasLostSessionSince(sinceNs) ? syncedBefore : returnedBefore);
-      StringBuilder all = new StringBuilder();
-      for (String file : listed) {
-        try {
-          all.append(file)
-              .append(FileModel.describe(reader.readFile(reader.lookup(inode, file).getInode())));
-        } catch (Outcome e) {
-          // The owner may have removed it since the listing.
-          if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.STALE_HANDLE) {
-            throw e;
-          }
+      List<Long> found = new ArrayList<>();
+      try {
+        // Two looks into a snapshot must be equal.
+        int dice = inode == directory ? reader.chance.nextInt(4) : 3;
+        if (dice == 0) {
+          find(reader, inode, anyName(reader)).ifPresent(file -> found.add(file.getInode()));
+          return "";
         }
+        Map<String, Long> listed = reader.list(inode);
+        found.addAll(listed.values());
+        requireNames(
+            listed.keySet(),
+            behind && owner.lapses().hasLostSessionSince(sinceNs) ? syncedBefore : returnedBefore,
+            file ->
+                inode == directory
+                    ? unlinks.hasUnlinked(listed.get(file))
+                    : unlinks.hasUnlinkedSince(file, syncedBefore));
+        return dice == 1 ? "" : readAll(reader, inode, listed.keySet(), found);
+      } finally {
+        unlinks.onFound(found, returnedBefore, beganNs, causes);
       }
-      return all.toString();
     };
   }
 
-  private void requireNames(Set<String> listed, int first) {
-    Check.that(
-        states.stream().skip(first).anyMatch(state -> own(state.keySet()).equals(own(listed))),
-        "%s lists %s, as after no step since it had %s",
-        name,
-        listed,
-        states.get(first).keySet());
+  private static String readAll(
+      PatientProgram reader, long parent, Set<String> files, List<Long> found) throws Outcome {
+    StringBuilder all = new StringBuilder();
+    for (String file : files) {
+      try {
+        long inode = reader.lookup(parent, file).getInode();
+        found.add(inode);
+        all.append(file).append(FileModel.describe(reader.readFile(inode)));
+      } catch (Outcome e) {
+        // The owner may have removed it since the listing.
+        if (e.code() != ErrorCode.NOT_FOUND && e.code() != ErrorCode.STALE_HANDLE) {
+          throw e;
+        }
+      }
+    }
+    return all.toString();
+  }
+
+  /** The names must be those after some step, but for skipped unlinks, which need a cause. */
+  private void requireNames(Set<String> listed, int first, Predicate<String> isUnlinked) {
+    if (!matchesAStep(listed, first, List.of())) {
+      List<String> stayed = listed.stream().filter(isUnlinked).toList();
+      Check.that(
+          matchesAStep(listed, first, stayed),
+          "%s lists %s, as after no step since it had %s",
+          name,
+          listed,
+          states.get(first).keySet());
+      causes.onHarm(name + " still has " + stayed, List.of(unlinks, Causes.Scope.REMOVALS));
+    }
+  }
+
+  private boolean matchesAStep(Set<String> listed, int first, List<String> stayed) {
+    for (Map<String, Entry> state : states.subList(first, states.size())) {
+      Set<String> expected = new TreeSet<>(state.keySet());
+      expected.addAll(stayed);
+      if (own(expected).equals(own(listed))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private List<String> own(Set<String> names) {
@@ -225,14 +276,22 @@ final class TreeJob implements Job {
     } while (inUse.contains(foreign));
     // The mount has one queue for all directories, and its other calls wait for that.
     causes.add(behind ? Causes.Scope.WORK : this, intruder.nowNs());
+    if (behind && unlinks.hasUnlinkedSince(foreign, synced)) {
+      causes.add(Causes.Scope.REMOVALS, intruder.nowNs());
+    }
     write(intruder, foreign, OpenMode.READ_WRITE, Byte.MAX_VALUE);
     isForeignSynced = true;
   }
 
   @Override
   public void judge(PatientProgram reader) throws Outcome {
-    Set<String> listed = reader.list(directory);
-    requireNames(listed, failed && behind ? synced : returned);
+    Map<String, Long> inodes = reader.list(directory);
+    Set<String> listed = inodes.keySet();
+    unlinks.judge(name, inodes);
+    // A reader costs the owner only removals, and each must be reported.
+    boolean hasLostWork = failed && (causes.has(Causes.Scope.WORK) || causes.has(this));
+    Predicate<String> stayed = file -> failed && unlinks.hasUnlinked(inodes.get(file));
+    requireNames(listed, hasLostWork && behind ? synced : returned, stayed);
     if (isForeignSynced) {
       Check.that(
           listed.contains(foreign),
@@ -244,7 +303,10 @@ final class TreeJob implements Job {
           reader.readFile(reader.lookup(directory, foreign).getInode()),
           "late bytes have overwritten the foreign " + foreign + " of " + name);
     }
-    for (String file : failed ? List.<String>of() : own(listed)) {
+    for (String file : hasLostWork ? List.<String>of() : own(listed)) {
+      if (stayed.test(file) || inUse.contains(file)) {
+        continue;
+      }
       Entry expected = states.get(returned).get(file);
       Attributes found = reader.lookup(directory, file);
       if (found.getMode() != expected.mode

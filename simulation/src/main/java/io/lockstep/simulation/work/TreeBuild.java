@@ -87,7 +87,26 @@ final class TreeBuild {
   }
 
   boolean mayShow(int least, int most, Predicate<Map<Integer, State>> seen) {
-    return IntStream.rangeClosed(least, most).mapToObj(this::after).anyMatch(seen);
+    return IntStream.rangeClosed(least, most)
+        .boxed()
+        .flatMap(count -> withSkips(count).stream())
+        .anyMatch(seen);
+  }
+
+  /** The files after this many steps, with each choice of skipped late unlinks (P32). */
+  private List<Map<Integer, State>> withSkips(int count) {
+    List<Map<Integer, State>> choices = new ArrayList<>(List.of(after(count)));
+    for (Step step : steps.subList(Math.min(synced, count), count)) {
+      if (step.kind == Kind.UNLINK
+          && mount.lapses().hasRemovedLate(directory, String.valueOf(step.file), session)) {
+        for (Map<Integer, State> without : List.copyOf(choices)) {
+          Map<Integer, State> with = new TreeMap<>(without);
+          with.put(step.file, new State(MODE_AT_LAST, true));
+          choices.add(with);
+        }
+      }
+    }
+    return choices;
   }
 
   /** Notes what the directory may hold in a snapshot that is cut now. */

@@ -39,6 +39,9 @@ final class SimConnection implements SessionConnectionTable.Line {
     private final ArrayDeque<Runnable> held = new ArrayDeque<>();
     private long lastNs;
 
+    /** The size of a frame that the link keeps losing; 0 = none. */
+    private int stuckBytes;
+
     Stream(boolean toServer) {
       this.toServer = toServer;
     }
@@ -49,8 +52,31 @@ final class SimConnection implements SessionConnectionTable.Line {
           : network.isCut(server.host, clientHost());
     }
 
+    private boolean fits(int bytes) {
+      return toServer
+          ? network.fits(clientHost(), server.host, bytes)
+          : network.fits(server.host, clientHost(), bytes);
+    }
+
+    void send(byte[] frame, Runnable arrival) {
+      if (stuckBytes == 0 && !fits(frame.length)) {
+        stuckBytes = frame.length;
+        network.onEvent("stuck");
+        clientHost().after(GIVE_UP_NS, "no retransmission arrives", this::maybeGiveUp);
+      }
+      send(arrival);
+    }
+
+    private void maybeGiveUp() {
+      if (stuckBytes > 0) {
+        streamLost = true;
+        server.host.after(0, "connection timed out", SimConnection.this::closeServed);
+        closeClient("connection timed out");
+      }
+    }
+
     void send(Runnable arrival) {
-      if (isCut() || !held.isEmpty()) {
+      if (isCut() || stuckBytes > 0 || !held.isEmpty()) {
         held.add(arrival);
         return;
       }
@@ -64,7 +90,8 @@ final class SimConnection implements SessionConnectionTable.Line {
     }
 
     void release() {
-      if (!isCut()) {
+      if (!isCut() && fits(stuckBytes)) {
+        stuckBytes = 0;
         List<Runnable> all = new ArrayList<>(held);
         held.clear();
         all.forEach(this::send);
@@ -184,7 +211,7 @@ final class SimConnection implements SessionConnectionTable.Line {
         network.stalls().onSend(clientHost(), server.host, request.getBodyCase());
     toServer.stall(stall.requestsNs());
     toClient.stall(stall.answersNs());
-    toServer.send(() -> onRequest(frame));
+    toServer.send(frame, () -> onRequest(frame));
     if (!isOrdered(request) && network.random().nextDouble() < network.weather().duplication()) {
       network.onEvent("duplicated");
       server.host.after(network.random().nextInt(500_000_000), "duplicate", () -> onRequest(frame));
@@ -380,7 +407,7 @@ final class SimConnection implements SessionConnectionTable.Line {
         if (network.random().nextDouble() < network.weather().loss()) {
           onLost(request);
         } else {
-          toClient.send(() -> onReply(frame));
+          toClient.send(frame, () -> onReply(frame));
         }
       }
       maybeFinish();
@@ -400,6 +427,7 @@ final class SimConnection implements SessionConnectionTable.Line {
     mix(frame);
     if (network.random().nextDouble() >= network.weather().loss() && !network.swallowsPushes()) {
       toClient.send(
+          frame,
           () -> {
             if (client == End.READY || client == End.RETIRED) {
               peers.who().onPush().accept(address, (Push) decode(frame).message());

@@ -8,6 +8,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.netty.SessionConnectionTable;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -71,6 +72,7 @@ public final class SimNetwork {
   private final Map<String, Server> servers = new LinkedHashMap<>();
   private final Set<SimConnection> connections = new LinkedHashSet<>();
   private final Set<String> cuts = new HashSet<>();
+  private final Map<String, Integer> narrowed = new HashMap<>();
   private final Set<Request.BodyCase> swallowed = EnumSet.noneOf(Request.BodyCase.class);
   private final Map<String, Long> counts = new LinkedHashMap<>();
   private Weather weather = Weather.FINE;
@@ -186,7 +188,22 @@ public final class SimNetwork {
     connections.forEach(connection -> connection.onMended());
   }
 
+  /**
+   * From one host to the other, larger messages are lost. Each blocks its connection, until TCP
+   * gives that up. With 0 bytes, nothing passes.
+   */
+  public void narrow(SimHost from, SimHost to, int bytesMax) {
+    narrowed.put(from.name() + ">" + to.name(), bytesMax);
+  }
+
+  /** Whether a message of this size fits through the link. */
+  public boolean fits(SimHost from, SimHost to, int bytes) {
+    return narrowed.isEmpty()
+        || bytes <= narrowed.getOrDefault(from.name() + ">" + to.name(), bytes);
+  }
+
   public void mendAll() {
+    narrowed.clear();
     cuts.clear();
     swallowed.clear();
     swallowsPushes = false;
@@ -194,7 +211,7 @@ public final class SimNetwork {
   }
 
   boolean isCut(SimHost from, SimHost to) {
-    return !cuts.isEmpty() && cuts.contains(from.name() + ">" + to.name());
+    return (!cuts.isEmpty() && cuts.contains(from.name() + ">" + to.name())) || !fits(from, to, 1);
   }
 
   /** No request of this kind is served, as if the thread for it hung. Other requests pass. */

@@ -2,7 +2,10 @@ package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,6 +16,14 @@ final class Delays {
   record Delay(BiPredicate<String, Request> applies, boolean answers, List<Runnable> late) {}
 
   private final List<Delay> delays = new ArrayList<>();
+  private final List<Delay> refusals = new ArrayList<>();
+
+  /** Turns the answers to these requests into BUSY, until the result is dropped. */
+  Delay refuse(BiPredicate<String, Request> applies) {
+    Delay refusal = new Delay(applies, false, new ArrayList<>());
+    refusals.add(refusal);
+    return refusal;
+  }
 
   Delay delay(BiPredicate<String, Request> applies) {
     return add(new Delay(applies, false, new ArrayList<>()));
@@ -31,6 +42,7 @@ final class Delays {
   void drop(Delay delay) {
     assertThat(delay.late).as("delayed messages").isNotEmpty();
     delays.remove(delay);
+    refusals.remove(delay);
   }
 
   void end(Delay delay, SizeCase it) {
@@ -54,7 +66,22 @@ final class Delays {
                             payload,
                             timeoutNs,
                             (reply, bytes) ->
-                                send(to, request, true, () -> onReply.onReply(reply, bytes))));
+                                send(
+                                    to,
+                                    request,
+                                    true,
+                                    () ->
+                                        onReply.onReply(maybeRefused(to, request, reply), bytes))));
+  }
+
+  private Reply maybeRefused(String to, Request request, Reply reply) {
+    for (Delay refusal : refusals) {
+      if (refusal.applies.test(to, request)) {
+        refusal.late.add(() -> {});
+        return Replies.failure(ErrorCode.BUSY, "refused by the test");
+      }
+    }
+    return reply;
   }
 
   private void send(String to, Request request, boolean answer, Runnable message) {

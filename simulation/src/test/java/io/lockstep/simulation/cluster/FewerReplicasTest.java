@@ -148,9 +148,11 @@ class FewerReplicasTest {
           bad.address(),
           Request.newBuilder().setScrubReplicas(ScrubReplicas.newBuilder().setStart(true)).build(),
           reply -> {});
-      scene.cluster.await("a lost block", 90, () -> scrub(bad).getLostBlocks() == 1);
+      scene.cluster.await("a block that waits", 90, () -> scrub(bad).getPostponedBlocks() == 1);
+      assertThat(scrub(bad).getLostBlocks()).isZero();
       good.start();
-      scene.cluster.await("its repair", 90, () -> scrub(bad).getLostBlocks() == 0);
+      scene.cluster.await("its repair", 90, () -> scrub(bad).getPostponedBlocks() == 0);
+      assertThat(scrub(bad).getLostBlocks()).isZero();
     }
   }
 }

@@ -96,7 +96,12 @@ class InlineScenesTest {
 
   /** Only the members know the size, and settling must not take it from the damaged one. */
   @ParameterizedTest
-  @CsvSource({"3,0,FLIPPED_BIT,true", "2,1,FLIPPED_BIT,false", "2,0,LOST_TAIL,true"})
+  @CsvSource({
+    "3,0,FLIPPED_BIT,true",
+    "3,0,FLIPPED_BIT,false",
+    "2,1,FLIPPED_BIT,false",
+    "2,0,LOST_TAIL,true"
+  })
   void damagedRowUnderAMarkLosesNothing(int replicas, int member, Damage kind, boolean blackout) {
     try (SizeCase it = saved(replicas)) {
       StorageNode node = it.cluster.storages().get(member);
@@ -175,7 +180,7 @@ class InlineScenesTest {
         .assertCaughtBy(
             () ->
                 new InlineScenesTest()
-                    .damagedRowUnderAMarkLosesNothing(3, 0, Damage.FLIPPED_BIT, true));
+                    .damagedRowUnderAMarkLosesNothing(3, 0, Damage.FLIPPED_BIT, false));
   }
 
   @Test

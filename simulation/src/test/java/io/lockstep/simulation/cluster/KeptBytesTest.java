@@ -12,7 +12,8 @@ import org.junit.jupiter.params.provider.FieldSource;
 
 /** Unsent bytes and calls outlast an outage, unless another mount has changed their file (P33). */
 class KeptBytesTest {
-  private static final String SUSPENSION = "replication.leases.Suspension";
+  private static final String SUSPENSION = "replication.suspension.Suspension";
+  private static final String KEPT_LEASE = "replication.leases.KeptLease";
 
   @SuppressWarnings("ImmutableEnumChecker") // Its lambdas have no state.
   enum Scene implements ScriptedScene {
@@ -58,7 +59,7 @@ class KeptBytesTest {
 
   static final List<Mutant> MUTANTS =
       List.of(
-          Scene.PAUSE.catches("never pauses", SUSPENSION, "suspend(State.PAUSED);", "end();"),
+          Scene.PAUSE.catches("never pauses", SUSPENSION, "facts.hasSessionEnded() ||", "true ||"),
           Scene.SILENT_MEMBERS.catches(
               "gives way in vain",
               "replication.members.TransactionRunner",
@@ -71,7 +72,7 @@ class KeptBytesTest {
               ""),
           Scene.READERS.catches(
               "settling is a change", "metadata.namespace.Refresh", "update.hasWriter()", "false"),
-          Scene.READERS.catches("returns too early", SUSPENSION, "probe(this::advanceFile);", ""),
+          Scene.READERS.catches("returns too early", KEPT_LEASE, "probe(this::advanceFile);", ""),
           Scene.READERS.catches(
               "shows the settled size",
               "replication.writes.SizeOwner",
@@ -88,10 +89,7 @@ class KeptBytesTest {
               "&& paused.getAsBoolean()",
               "&& false"),
           Scene.PIECES.catches(
-              "own segment is foreign",
-              SUSPENSION,
-              "head.seen = WriterTokens.newer(head.seen, seen);",
-              ""),
+              "own segment is foreign", SUSPENSION, "seen = WriterTokens.newer(seen, token);", ""),
           Scene.OLD_REQUEST.catches(
               "heir uses old leases",
               "wire.master.MasterCall",
@@ -100,7 +98,7 @@ class KeptBytesTest {
           Scene.FOREIGN_WRITE.catches(
               "overwrites", SUSPENSION, "isChanged(offered.getAttributes())", "false"),
           Scene.FOREIGN_WRITE.catches(
-              "keeps its locks", SUSPENSION, "isPaused() && hasWork()", "false"),
+              "keeps its locks", KEPT_LEASE, "isPaused() && hasWork()", "false"),
           Scene.LATER_CALL.catches(
               "begins in the pause",
               "replication.leases.FileLease",
@@ -117,7 +115,7 @@ class KeptBytesTest {
               "|| allRefused",
               "|| !refused.isEmpty()"),
           Scene.FOREIGN_LOCK.catches(
-              "ignores released locks", SUSPENSION, "may ? goOn", "true ? goOn"),
+              "ignores released locks", SUSPENSION, "!mayArriveLate", "false"),
           Scene.FORGOTTEN_LOCK.catches(
               "trusts a later leader",
               "fs.locks.ReleasedLocks",
@@ -135,14 +133,15 @@ class KeptBytesTest {
               "replication.client.SessionChanges",
               "file.lease().suspension().isSuspended()",
               "false"),
-          Scene.POWER_CUT.catches("follows a gap", SUSPENSION, "|| !carries(localId)", ""),
+          Scene.POWER_CUT.catches(
+              "follows a gap", SUSPENSION, "|| facts.mayHaveLostSince(used.getEpoch())", ""),
           Scene.LOST_REQUEST.catches(
               "waits a week",
               "replication.members.TransactionRunner",
               "lease.onUnanswered(this::isHung);",
               ""),
           Scene.NEW_FILE_OVERWRITTEN.catches(
-              "trusts a new file", SUSPENSION, "|| work.isLate()", ""),
+              "trusts a new file", SUSPENSION, "|| facts.isWorkLate()", ""),
           Scene.MAPPING.catches(
               "stalls the drop",
               "replication.writes.WriteBack",

@@ -18,11 +18,15 @@ import org.junit.jupiter.api.Test;
 
 /** An old copy takes no order for a new replica that was meant for the true directory (P30). */
 class OldDiskNewSetTest {
+  /** The copy repeats the incarnation of the last run, and the master has not judged it yet. */
   @Test
   void oldCopyMakesNoReplica() {
     try (RollbackCase c = new RollbackCase(1)) {
       SimDisk.Image copy = c.copy(1);
+      c.storage(1).kill(false);
+      c.storage(1).start();
       c.pass(8);
+      c.cluster.network().swallow(Request.BodyCase.REGISTER_DAEMON);
       c.startFrom(1, copy);
       c.pass(1);
       SetConfig set = new SetConfig(99, 1, 1, true, c.cluster.masters().config().members());
@@ -43,7 +47,10 @@ class OldDiskNewSetTest {
 
   @Test
   void takingTheOrderIsCaught() {
-    Patch.of(StorageDaemon.class, "if (isForAnother)", "if (false)")
+    Patch.of(
+            StorageDaemon.class,
+            "member.getIncarnation() != 0",
+            "member.getIncarnation() != incarnation()")
         .assertCaughtBy(() -> new OldDiskNewSetTest().oldCopyMakesNoReplica());
   }
 }

@@ -112,7 +112,7 @@ class QuotaRoomTest extends ReadersCase {
         Patch.of(
             "io.lockstep.replication.client.QuotaBudget",
             "room = exactRoom();",
-            "room = ask(ASK).getQuotaRoom();"),
+            "room = askRoom();"),
         QuotaRoomTest::new,
         QuotaRoomTest::reusesItsOwnRoom);
   }

@@ -44,6 +44,7 @@ abstract class ReadersCase {
   final List<Runnable> held = new ArrayList<>();
   UnaryOperator<Reply> tamperReply = reply -> reply;
   Predicate<Push> arrives = push -> true;
+  Variants variants = Variants.production();
   Cluster cluster;
   Applications applications;
   MountNode reader;
@@ -100,7 +101,7 @@ abstract class ReadersCase {
             1,
             3,
             2,
-            Variants.production()
+            variants
                 .withPeers(this::wrap)
                 .withLeases(mount -> hooks)
                 .withPushes(push -> arrives.test(push)));

@@ -23,6 +23,10 @@ import java.util.concurrent.TimeUnit;
 
 /** What a mount finds of its locks, names and open files after an outage (P32). */
 final class ReturnScenes extends ReturnStage {
+  ReturnScenes(int level) {
+    super(1, Variants.production().withFirstLevel(level));
+  }
+
   // ---- the session stays open
 
   void networkIsAway() {

@@ -1,5 +1,6 @@
 package io.lockstep.simulation.cluster;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
 import java.util.List;
 import java.util.function.Consumer;
@@ -32,23 +33,30 @@ class ReturnTest {
     RESTORED(ReturnScenes::masterWasRestored),
     LOST_ANSWERS(ReturnScenes::answersWereLost),
     REPLACED(ReturnScenes::removedNameWasReplaced),
-    CHMOD(ReturnScenes::chmodCameAfterAWrite),
-    WRITTEN(ReturnScenes::removedFileWasWritten),
-    OPENED(ReturnScenes::removedFileWasOpenedToWrite),
-    OPENING(ReturnScenes::removalCameInsideAnOpen),
+    CHMOD(ReturnScenes::chmodCameAfterAWrite, FeatureLevel.FOURTH),
+    WRITTEN(ReturnScenes::removedFileWasWritten, FeatureLevel.FOURTH),
+    OPENED(ReturnScenes::removedFileWasOpenedToWrite, FeatureLevel.FOURTH),
+    OPENING(ReturnScenes::removalCameInsideAnOpen, FeatureLevel.FOURTH),
 
     NEIGHBOUR(ReturnScenes::neighbourOfARemovedFileWasWritten),
     SNAPSHOT(ReturnScenes::snapshotCameBetween);
 
     private final Consumer<ReturnScenes> steps;
 
+    private final int level;
+
     Scene(Consumer<ReturnScenes> steps) {
+      this(steps, FeatureLevel.HIGHEST);
+    }
+
+    Scene(Consumer<ReturnScenes> steps, int level) {
+      this.level = level;
       this.steps = steps;
     }
 
     @Override
     public void run() {
-      try (ReturnScenes scenes = new ReturnScenes()) {
+      try (ReturnScenes scenes = new ReturnScenes(level)) {
         steps.accept(scenes);
       }
     }
@@ -152,7 +160,7 @@ class ReturnTest {
           Scene.OPENED.catches(
               "overlooks an open",
               "metadata.server.names.Queries",
-              "-> noteAndOpen(work)",
+              "-> afterNotes(work, this::open)",
               "-> open(work)"),
           Scene.OPENING.catches(
               "opens a removed file",
@@ -163,9 +171,9 @@ class ReturnTest {
               "hides an open", "fs.vfs.Opener", "contents.isWriter(inode)", "true"),
           Scene.WRITTEN.catches(
               "removes newer bytes",
-              "metadata.catalogue.ForeignWriters",
-              "holder == null ||",
-              "holder != null &&"));
+              "metadata.catalogue.SeenNames",
+              "absent || holder.getTenure() != 0",
+              "false"));
 
   @ParameterizedTest
   @EnumSource

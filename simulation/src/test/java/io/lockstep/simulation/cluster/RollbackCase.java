@@ -36,7 +36,11 @@ final class RollbackCase implements AutoCloseable {
   private final Applications applications;
 
   RollbackCase(int replicas) {
-    cluster = new Cluster(1, replicas, 1, Variants.production());
+    this(replicas, Variants.production());
+  }
+
+  RollbackCase(int replicas, Variants variants) {
+    cluster = new Cluster(1, replicas, 1, variants);
     applications = new Applications(cluster);
     cluster.start();
   }

@@ -9,6 +9,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.metadata.namespace.VolumeInodes;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ConfigureVolume;
@@ -193,6 +194,16 @@ class SegmentedFileTest {
         file ->
             assertThat(file.files().seek(file.handle(), 0, false))
                 .isBetween(max - 8 * BLOCK, max - 2));
+  }
+
+  @Test
+  void inodesOfTheFourthLevelAreIndexedAfterTheUpgrade() {
+    beginAnew(Variants.production().withFirstLevel(FeatureLevel.FOURTH));
+    it.first.run(file -> file.write(SEGMENT, "a").write(2 * SEGMENT, "b").fsync());
+    assertThat(it.cluster.masters().<Boolean>read(VolumeInodes::isComplete)).isFalse();
+    ask(Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.FIFTH)));
+    it.pass(3);
+    assertThat(it.cluster.masters().<Boolean>read(VolumeInodes::isComplete)).isTrue();
   }
 
   @Test

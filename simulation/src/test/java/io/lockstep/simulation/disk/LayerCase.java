@@ -91,6 +91,12 @@ final class LayerCase {
   private long numbers;
   private int shares;
 
+  /** Null if the run moves no blocks. */
+  private Random moves;
+
+  private Relocating relocating;
+  private int relocations;
+
   LayerCase(long seed, LayerRules rules, BufferPool buffers) throws IOException {
     this.random = new Random(seed * 0x9E3779B97F4A7C15L);
     this.rules = rules;
@@ -107,6 +113,15 @@ final class LayerCase {
     while (subjects.size() < OBJECTS) {
       subjects.add(newSubject());
     }
+  }
+
+  LayerCase withRelocations() {
+    moves = new Random(random.nextLong());
+    return this;
+  }
+
+  int relocations() {
+    return relocations;
   }
 
   private Subject newSubject() {
@@ -130,6 +145,9 @@ final class LayerCase {
     for (int i = 0; i < STEPS; i++) {
       try {
         step(subjects.get(random.nextInt(OBJECTS)));
+        while (moves != null && moves.nextBoolean()) {
+          relocate(subjects.get(moves.nextInt(OBJECTS)));
+        }
       } catch (PowerCut e) {
         crashed = true;
         recover();
@@ -325,6 +343,51 @@ final class LayerCase {
     subject.model.onDurable(subject.model.now());
   }
 
+  private void relocate(Subject subject) throws IOException, Outcome {
+    if (relocating != null) {
+      disk.capacity(moves.nextInt(8) == 0 ? 0 : Long.MAX_VALUE);
+      try {
+        advanceRelocation();
+      } finally {
+        disk.capacity(Long.MAX_VALUE);
+      }
+      return;
+    }
+    if (moves.nextBoolean()) {
+      settle(subject);
+    }
+    for (Family family : families()) {
+      Relocating next = new Relocating(layers, table, family, subject.key);
+      relocating = next.isEmpty() ? relocating : next;
+    }
+  }
+
+  private void advanceRelocation() throws IOException, Outcome {
+    if (relocating.step(this::syncIfPresent)) {
+      relocating = null;
+      relocations++;
+    }
+  }
+
+  private void syncIfPresent(ObjectKey key) throws IOException, Outcome {
+    disk.capacity(Long.MAX_VALUE);
+    for (Subject subject : subjects) {
+      if (subject.key.equals(key)) {
+        sync(subject);
+      }
+    }
+  }
+
+  private List<Family> families() throws IOException {
+    List<Family> all = new ArrayList<>();
+    for (long set : sets) {
+      for (Path file : files(directories.layers(set))) {
+        all.add(new Family(set, Long.parseLong(file.getParent().getFileName().toString(), 16)));
+      }
+    }
+    return all.stream().distinct().toList();
+  }
+
   private void sweep() throws IOException {
     for (Family family : List.copyOf(released)) {
       Sweep sweep = LayerSweep.of(layers, family);
@@ -387,6 +450,7 @@ final class LayerCase {
 
   private void recover() throws IOException, Outcome {
     loan = null;
+    relocating = null;
     restart();
     List<String> once = everything();
     open();
@@ -427,6 +491,9 @@ final class LayerCase {
   private void checkSpaceReturns() throws IOException, Outcome {
     if (loan != null) {
       loan.close();
+    }
+    while (relocating != null) {
+      advanceRelocation();
     }
     Subject last = subjects.get(0);
     for (int i = 1; i < OBJECTS; i++) {

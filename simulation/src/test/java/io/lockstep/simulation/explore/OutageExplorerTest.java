@@ -2,11 +2,13 @@ package io.lockstep.simulation.explore;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.patch.Patch;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import picocli.CommandLine;
 
@@ -30,13 +32,8 @@ class OutageExplorerTest {
         switch (variant) {
           case INHERITS_ONCE, QUERY_CONFLICTS, FIRST_TOKEN -> "needless loss";
           case NO_ANSWERS -> "runs twice";
-          case KEEPS_DELEGATION, REMOVES_WRITTEN, NO_WRITER_TOKEN -> "overwrites";
-          case UNSEEN_END,
-              NOTES_GRANTS,
-              EARLY_CHANGES,
-              KEEPS_GUARDED_WORK,
-              UNCHECKED_NAMES,
-              UNCHECKED_BYTES ->
+          case KEEPS_DELEGATION, REMOVES_WRITTEN, REMOVES_SEEN, NO_WRITER_TOKEN -> "overwrites";
+          case NOTES_GRANTS, EARLY_CHANGES, KEEPS_GUARDED_WORK, UNCHECKED_NAMES, UNCHECKED_BYTES ->
               "arrives late";
           default -> "two holders";
         };
@@ -44,6 +41,19 @@ class OutageExplorerTest {
         variant == OutageVariant.TIMED_GRACE || variant == OutageVariant.FIRST_TOKEN ? 3 : 2;
     assertThat(run(1, "--faults " + faults + " --variant " + variant))
         .endsWith("VIOLATED: " + broken + "\n");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = ';',
+      value = {
+        "isChanged(offered.getAttributes()); false",
+        "!mayArriveLate; false",
+        "SUSPEND, EXPIRE_SEGMENTS; EXPIRE_SEGMENTS"
+      })
+  void bugInTheProductIsFound(String piece, String replacement) {
+    Patch.of("io.lockstep.replication.suspension.Suspension", piece, replacement)
+        .assertCaughtBy(() -> run(0, "--faults 1"));
   }
 
   @Test

@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param missing whether heal has given up on the listed copy (I14)
  * @param missedBy all members that the listed copy has a pending mark about
  * @param eldest the lowest inode of its family on the listed member; 0 = none
+ * @param sizeBytes of the listed copy
+ * @param kin the same inode for the families of all sets that share its layers there; 0 = none do
  */
 public record Found(
     long inode,
@@ -19,8 +21,21 @@ public record Found(
     @Nullable DirtyMark dirty,
     boolean missing,
     Set<Integer> missedBy,
-    long eldest) {
+    long eldest,
+    long sizeBytes,
+    long kin) {
   public Found(long inode, long pendingVersion, @Nullable DirtyMark dirty) {
-    this(inode, pendingVersion, dirty, false, Set.of(), 0);
+    this(inode, pendingVersion, dirty, false, Set.of(), 0, 0, 0);
+  }
+
+  /** For an object of unknown size, which is repaired by itself. */
+  public Found(
+      long inode,
+      long pendingVersion,
+      @Nullable DirtyMark dirty,
+      boolean missing,
+      Set<Integer> missedBy,
+      long eldest) {
+    this(inode, pendingVersion, dirty, missing, missedBy, eldest, Long.MAX_VALUE, 0);
   }
 }

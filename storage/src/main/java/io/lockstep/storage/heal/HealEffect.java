@@ -84,11 +84,19 @@ public sealed interface HealEffect {
   /** Shares the blocks of a range with the source, another local object: {@code onShared}. */
   record Share(long inode, long task, Range range) implements HealEffect {}
 
-  /** Shares blocks with local relatives, as the object does at the source: {@code onDone}. */
-  record Borrow(long inode, long task, int member, long firstBlock, int blocks)
+  /**
+   * Shares blocks with local relatives, as the object does at the source: {@code onBorrowed}.
+   *
+   * @param hasKin whether it has relatives in other replicas
+   */
+  record Borrow(long inode, long task, int member, long firstBlock, int blocks, boolean hasKin)
       implements HealEffect {
     /** 64 MiB. */
     public static final int BLOCKS_MAX = 16_384;
+
+    public Borrow(long inode, long task, int member, long firstBlock, int blocks) {
+      this(inode, task, member, firstBlock, blocks, false);
+    }
   }
 
   /** Copies the range from the source, except where the rules forbid it: {@code onDone}. */

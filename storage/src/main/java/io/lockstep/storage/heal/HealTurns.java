@@ -18,6 +18,9 @@ public final class HealTurns {
   /** More than one heal can use, so that one slow source does not stop the others. */
   static final int RUNNING_MAX = 2 * Healer.PARALLEL_MAX;
 
+  /** Small objects that all heals repair at once. Their requests must leave room for clients. */
+  private static final int WAVES_MAX = 256;
+
   /** How far all heals together may be ahead of the rate before each has to wait. */
   private static final long AHEAD_NS_MAX = 1_000_000_000L;
 
@@ -30,6 +33,11 @@ public final class HealTurns {
 
     /** For each task with a turn, whether its step counts against {@link #part}. */
     private final Map<Long, Boolean> turns = new HashMap<>();
+
+    /** How many small objects this heal may begin together. */
+    public int waveSize() {
+      return WAVES_MAX / Math.max(1, shares.size());
+    }
 
     public void add(long task, Runnable step) {
       waiting.put(task, step);
@@ -87,7 +95,8 @@ public final class HealTurns {
       long delayNs = rate.delayNs(nowNs);
       for (Share share : shares) {
         boolean ownPart = share.part.delayNs(nowNs) == 0;
-        if (!share.waiting.isEmpty() && (delayNs == 0 || (ownPart && delayNs < AHEAD_NS_MAX))) {
+        boolean ready = !share.waiting.isEmpty() && share.turns.size() < Healer.PARALLEL_MAX;
+        if (ready && (delayNs == 0 || (ownPart && delayNs < AHEAD_NS_MAX))) {
           return share.takeTurn(ownPart);
         }
       }

@@ -8,13 +8,18 @@ import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.marks.Regions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,11 +33,16 @@ import org.jspecify.annotations.Nullable;
  * report. Each window of a sweep is one page from every RW member and the local replica, up to the
  * lowest inode at which a page ends.
  *
+ * <p>The first sweep ends at the highest inode that any of these replicas had when it began. This
+ * member receives all changes of later objects, or gets a pending mark (P9). So a heal ends however
+ * fast programs create files.
+ *
  * <p>A comparison of all objects goes on where the last one was interrupted. What this member has
  * missed of the earlier objects since then is marked, as with a replica that was whole.
  *
  * <p>The objects of a family are repaired one after another, so that each can borrow the blocks
- * that it shares with those before it.
+ * that it shares with those before it. In a comparison of all objects, the same holds for an image
+ * and its clones, which other healers of the daemon repair.
  *
  * <p>If only a few objects are left, and a bad copy has failed each of them again and again, the
  * next sweep gives up on them (I14).
@@ -40,7 +50,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the control agent.
  */
 public final class Healer {
-  /** Limit of objects that are repaired at the same time. */
+  /** Limit of objects that are repaired at the same time, beside one {@link Wave}. */
   public static final int PARALLEL_MAX = 4;
 
   /** Above every inode: all objects were compared. */
@@ -85,7 +95,26 @@ public final class Healer {
     /** The lowest inode of its family, and a source that says so; 0 = none. */
     long eldest;
 
+    /** As {@link Found#kin}. */
+    long kin;
+
     int sharingSource;
+
+    /** The longest copy of a source. */
+    long sizeBytes;
+
+    /** A source that was rebuilt by an older release shares less than the others. */
+    void onSharing(Found found, int member) {
+      if (kin == 0 || (found.kin() != 0 && Long.compareUnsigned(found.kin(), kin) <= 0)) {
+        eldest = found.eldest();
+        kin = found.kin();
+        sharingSource = member;
+      }
+    }
+
+    boolean isSmall() {
+      return eldest == 0 && sizeBytes <= Wave.OBJECT_BYTES_MAX;
+    }
   }
 
   /**
@@ -99,6 +128,7 @@ public final class Healer {
 
   private final List<Integer> sources;
   private final BooleanSupplier mayGiveUp;
+  private final IntSupplier waveSize;
 
   /** All objects up to this inode were compared once. Behind it, unmarked ones are repaired too. */
   private long compared;
@@ -112,6 +142,7 @@ public final class Healer {
   private int failuresInARow;
   private boolean abandoned;
   private boolean givingUp;
+  private boolean reported;
   private boolean listsAll;
   private int pagesAwaited;
   private boolean pageFailed;
@@ -124,28 +155,61 @@ public final class Healer {
 
   private final TreeMap<Long, Item> window = new TreeMap<>();
   private final ArrayDeque<Map.Entry<Long, Item>> waiting = new ArrayDeque<>();
+  private final Wave wave = new Wave();
   private final Map<Long, ObjectRepair> repairs = new HashMap<>();
 
   /** The {@link Item#eldest} of each running task that has one. */
   private final Map<Long, Long> families = new HashMap<>();
 
+  /** The {@link Item#kin} that healers of the daemon are repairing. */
+  private final Set<Long> busyKin;
+
+  /** Those of this healer, by task. */
+  private final Map<Long, Long> ownKin = new HashMap<>();
+
+  /** The highest inode whose repair the first sweep has begun outside a wave. */
+  private long begun;
+
   private final Map<Long, Failure> failed = new HashMap<>();
+
+  /** By member: the first answer to {@link #onHighest}. */
+  private final Map<Integer, Long> highest = new HashMap<>();
 
   /** A healer that gives up on no object. */
   public Healer(List<Integer> sources, long compared) {
     this(sources, compared, () -> false);
   }
 
+  /** A healer that repairs each object by itself. */
+  public Healer(List<Integer> sources, long compared, BooleanSupplier mayGiveUp) {
+    this(sources, compared, mayGiveUp, () -> 0);
+  }
+
+  /** A healer that knows of no others. */
+  public Healer(
+      List<Integer> sources, long compared, BooleanSupplier mayGiveUp, IntSupplier waveSize) {
+    this(sources, compared, mayGiveUp, waveSize, new HashSet<>());
+  }
+
   /**
    * @param sources ids of the RW members
    * @param compared the last {@link HealEffect.Compared} of this replica; 0 = there was none, ALL =
    *     the replica was whole
+   * @param waveSize how many small objects may begin together now
+   * @param busyKin the same for all healers of the daemon, and empty at first
    */
-  public Healer(List<Integer> sources, long compared, BooleanSupplier mayGiveUp) {
+  public Healer(
+      List<Integer> sources,
+      long compared,
+      BooleanSupplier mayGiveUp,
+      IntSupplier waveSize,
+      Set<Long> busyKin) {
     Check.that(!sources.isEmpty(), "nothing to heal from");
     this.sources = List.copyOf(sources);
     this.compared = compared;
     this.mayGiveUp = mayGiveUp;
+    this.waveSize = waveSize;
+    this.busyKin = busyKin;
   }
 
   public State state() {
@@ -166,6 +230,53 @@ public final class Healer {
     return beginSweep();
   }
 
+  /** The last input. Other healers need not wait for this one any more. */
+  public void onStopped() {
+    busyKin.removeAll(ownKin.values());
+    ownKin.clear();
+  }
+
+  /** The large objects up to this inode were compared, unless their repair runs or has failed. */
+  public long inodeMax() {
+    return firstSweep ? maxUnsigned(compared, begun) : ALL;
+  }
+
+  /** Whether the object differs from its sources only where marks say so (I13). */
+  public boolean trustsMarksOf(long inode) {
+    return Long.compareUnsigned(inode, compared) <= 0 || hasHealed(inode);
+  }
+
+  /** Whether only a new pending mark would bring this heal to the object. */
+  public boolean hasHealed(long inode) {
+    return (!firstSweep
+            || Long.compareUnsigned(inode, maxUnsigned(cursor, begun)) <= 0
+            || Long.compareUnsigned(inode, sweepEnd()) > 0)
+        && !failed.containsKey(inode)
+        && waiting.stream().noneMatch(next -> next.getKey() == inode)
+        && repairs.values().stream().noneMatch(repair -> repair.inode() == inode);
+  }
+
+  /** Even a report without an answer may still make the member RW. */
+  public boolean hasReported() {
+    return reported;
+  }
+
+  /** Lets another sweep precede the report. Returns false if it is too late for that. */
+  public boolean tryLookAgain() {
+    foundInSweep = true;
+    return !reported;
+  }
+
+  /** Whether a listing should also ask that member, a source or this one, for its highest inode. */
+  public boolean lacksHighest(int member) {
+    return firstSweep && !highest.containsKey(member);
+  }
+
+  /** Precedes the member's page. A daemon of version 0.4 never tells it. */
+  public void onHighest(int member, long inode) {
+    highest.putIfAbsent(member, inode);
+  }
+
   /** Takes a page of a source's objects after the cursor. */
   public List<HealEffect> onListed(
       long ofSweep, int member, ErrorCode code, List<Found> page, boolean end) {
@@ -182,9 +293,9 @@ public final class Healer {
           Item item = window.computeIfAbsent(found.inode(), i -> new Item());
           item.sourceDirty = DirtyMark.newer(item.sourceDirty, found.dirty());
           if (found.eldest() != 0) {
-            item.eldest = found.eldest();
-            item.sharingSource = member;
+            item.onSharing(found, member);
           }
+          item.sizeBytes = Math.max(item.sizeBytes, found.sizeBytes());
           item.missedBy.addAll(found.missedBy());
           if (found.missing()) {
             RareBranch.HEAL_SOURCE_MISSES_OBJECT.reach();
@@ -229,6 +340,12 @@ public final class Healer {
     return repair == null ? List.of() : onStep(repair, repair.onCompared(code, source, local));
   }
 
+  /** {@code equal} are the blocks of the loan that need no comparison, from its first one on. */
+  public List<HealEffect> onBorrowed(long task, ErrorCode code, BitSet equal) {
+    ObjectRepair repair = repairs.get(task);
+    return repair == null ? List.of() : onStep(repair, repair.onBorrowed(code, equal));
+  }
+
   public List<HealEffect> onDone(long task, ErrorCode code) {
     ObjectRepair repair = repairs.get(task);
     return repair == null ? List.of() : onStep(repair, repair.onDone(code));
@@ -246,6 +363,9 @@ public final class Healer {
   }
 
   public List<HealEffect> onPauseOver(long ofSweep) {
+    if (state == State.REPAIRING && ofSweep == sweep) {
+      return fill(new ArrayList<>());
+    }
     return state == State.PAUSED && ofSweep == sweep ? beginSweep() : List.of();
   }
 
@@ -309,17 +429,25 @@ public final class Healer {
     if (pageFailed) {
       return pause();
     }
+    long sweepEnd = sweepEnd();
+    moreToList &= Long.compareUnsigned(windowEnd, sweepEnd) < 0;
     for (Map.Entry<Long, Item> entry : window.entrySet()) {
-      boolean inWindow = !moreToList || Long.compareUnsigned(entry.getKey(), windowEnd) <= 0;
-      if (inWindow) {
+      if (Long.compareUnsigned(entry.getKey(), moreToList ? windowEnd : sweepEnd) <= 0) {
         waiting.add(Map.entry(entry.getKey(), entry.getValue()));
       }
     }
+    // What lies behind the end of this sweep may have a pending mark, so it causes another one.
+    foundInSweep |= !window.isEmpty();
     window.clear();
-    foundInSweep |= !waiting.isEmpty();
     objectsFound += waiting.size();
     state = State.REPAIRING;
     return fill(new ArrayList<>());
+  }
+
+  private long sweepEnd() {
+    return firstSweep && highest.size() > sources.size()
+        ? Collections.max(highest.values(), Long::compareUnsigned)
+        : ALL;
   }
 
   /** Whether a page ends after the cursor, as every correct page does. */
@@ -331,39 +459,74 @@ public final class Healer {
     return Long.compareUnsigned(a, b) <= 0 ? a : b;
   }
 
+  private static long maxUnsigned(long a, long b) {
+    return Long.compareUnsigned(a, b) >= 0 ? a : b;
+  }
+
   private List<HealEffect> fill(List<HealEffect> effects) {
-    while (repairs.size() < PARALLEL_MAX
-        && !waiting.isEmpty()
-        && !families.containsValue(waiting.peek().getValue().eldest)) {
-      Map.Entry<Long, Item> next = waiting.poll();
-      Item item = next.getValue();
-      long task = nextTask++;
-      ObjectRepair repair =
-          new ObjectRepair(
-              next.getKey(),
-              task,
-              inOrder(next.getKey(), item),
-              item.pendingVersions,
-              item.ownDirty,
-              item.sourceDirty);
-      Failure last = failed.getOrDefault(repair.inode(), Failure.NONE);
-      if (item.eldest != 0) {
-        families.put(task, item.eldest);
-        // The bad copy may be that of a relative.
-        if (item.eldest != repair.inode() && last.strikes() == 0) {
-          repair.borrowFirst();
+    if (wave.size() == 0) {
+      Iterator<Map.Entry<Long, Item>> all = waiting.iterator();
+      for (int size = waveSize.getAsInt(); wave.size() < size && all.hasNext(); ) {
+        Map.Entry<Long, Item> next = all.next();
+        if (next.getValue().isSmall()) {
+          all.remove();
+          wave.join(nextTask);
+          effects.add(begin(next.getKey(), next.getValue()));
         }
       }
-      if (listsAll || last.comparesAll()) {
-        repair.compareAll();
+    }
+    Iterator<Map.Entry<Long, Item>> rest = waiting.iterator();
+    while (repairs.size() - wave.size() < PARALLEL_MAX && rest.hasNext()) {
+      Map.Entry<Long, Item> next = rest.next();
+      if (families.containsValue(next.getValue().eldest)
+          || (listsAll && busyKin.contains(next.getValue().kin))) {
+        break;
       }
-      repairs.put(task, repair);
-      effects.add(
-          givingUp && failed.containsKey(repair.inode())
-              ? repair.giveUp(item.missedBy, item.missingSources)
-              : repair.start());
+      if (wave.size() == 0 || !next.getValue().isSmall()) {
+        rest.remove();
+        begun = maxUnsigned(begun, next.getKey());
+        effects.add(begin(next.getKey(), next.getValue()));
+      }
+    }
+    if (repairs.isEmpty() && !waiting.isEmpty()) {
+      RareBranch.HEAL_WAITS_FOR_OTHER_SET.reach();
+      return List.of(new HealEffect.Pause(sweep, PAUSE_MIN_NS));
     }
     return repairs.isEmpty() ? onWindowDone() : effects;
+  }
+
+  private HealEffect begin(long inode, Item item) {
+    long task = nextTask++;
+    ObjectRepair repair =
+        new ObjectRepair(
+            inode,
+            task,
+            inOrder(inode, item),
+            item.pendingVersions,
+            item.ownDirty,
+            item.sourceDirty);
+    Failure last = failed.getOrDefault(inode, Failure.NONE);
+    if (item.eldest != 0) {
+      families.put(task, item.eldest);
+      // The bad copy may be that of a relative.
+      if (item.eldest != inode && last.strikes() == 0) {
+        repair.borrowFirst();
+      }
+    }
+    if (listsAll || last.comparesAll()) {
+      repair.compareAll();
+      if (item.kin != 0 && last.strikes() == 0) {
+        repair.borrowFromKin();
+      }
+    }
+    if (listsAll && item.kin != 0) {
+      busyKin.add(item.kin);
+      ownKin.put(task, item.kin);
+    }
+    repairs.put(task, repair);
+    return givingUp && failed.containsKey(inode)
+        ? repair.giveUp(item.missedBy, item.missingSources)
+        : repair.start();
   }
 
   /** The sources, starting with a different one for each inode, so that they share the work. */
@@ -381,10 +544,13 @@ public final class Healer {
 
   private List<HealEffect> onStep(ObjectRepair repair, @Nullable HealEffect next) {
     if (next != null) {
-      return List.of(next);
+      return wave.onNext(repair.task(), next);
     }
     repairs.remove(repair.task());
     families.remove(repair.task());
+    if (ownKin.containsKey(repair.task())) {
+      busyKin.remove(ownKin.remove(repair.task()));
+    }
     if (repair.state() == ObjectRepair.State.DONE) {
       objectsDone++;
       failuresInARow = 0;
@@ -400,9 +566,10 @@ public final class Healer {
       if (failuresInARow >= FAILURES_IN_A_ROW_MAX || failed.size() >= FAILED_MAX) {
         abandoned = true;
         waiting.clear();
+        begun = 0;
       }
     }
-    return fill(new ArrayList<>());
+    return fill(wave.onEnded(repair.task()));
   }
 
   private List<HealEffect> onWindowDone() {
@@ -425,6 +592,7 @@ public final class Healer {
         effects.addAll(beginSweep());
       } else {
         state = State.REPORTING;
+        reported = true;
         effects.add(new HealEffect.Report());
       }
     }

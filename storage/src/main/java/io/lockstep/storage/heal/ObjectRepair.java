@@ -20,6 +20,7 @@ import io.lockstep.storage.marks.Regions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -55,7 +56,7 @@ final class ObjectRepair {
     BEGIN,
     /** Shares the blocks of one range with a local source. */
     SHARE,
-    /** Shares the blocks of one range with local relatives, before they are compared. */
+    /** Shares the blocks of one range with local relatives. */
     BORROW,
     /** Compares one range. */
     COMPARE,
@@ -101,9 +102,15 @@ final class ObjectRepair {
   private boolean whole;
   private boolean sharing;
   private boolean borrows;
+  private boolean hasKin;
 
   /** The blocks before this offset were borrowed. */
   private long borrowed;
+
+  /** Those of the last loan that need no comparison (P40). Bit 0 is block {@link #loanBlock}. */
+  private BitSet proven = new BitSet();
+
+  private long loanBlock;
 
   /** False if the object is deleted or missing. */
   private boolean endsWhole = true;
@@ -166,6 +173,12 @@ final class ObjectRepair {
   /** The object shares blocks at the source, with relatives that were healed before. */
   void borrowFirst() {
     borrows = true;
+  }
+
+  /** The same, also with those of other replicas. */
+  void borrowFromKin() {
+    borrows = true;
+    hasKin = true;
   }
 
   long inode() {
@@ -288,6 +301,13 @@ final class ObjectRepair {
     return copyOrCompare();
   }
 
+  /** {@code equal} are the blocks that are known to equal the source now, from the first on. */
+  @Nullable HealEffect onBorrowed(ErrorCode code, BitSet equal) {
+    Check.that(state == State.BORROW, "blocks of object %x were borrowed in %s", inode, state);
+    proven = equal;
+    return onDone(code);
+  }
+
   /** Takes the answer to every other request. */
   @Nullable HealEffect onDone(ErrorCode code) {
     return switch (state) {
@@ -345,6 +365,10 @@ final class ObjectRepair {
       state = State.SHARE;
       return new Share(inode, task, new Range(offset, Math.min(end, offset + SHARE_BYTES_MAX)));
     }
+    if (offset < borrowed && proven.get(indexInLoan())) {
+      RareBranch.HEAL_SKIPS_BORROWED_BLOCKS.reach();
+      offset = (loanBlock + proven.nextClearBit(indexInLoan())) * Limits.BLOCK_BYTES;
+    }
     Range region = scope.next(offset);
     offset = Math.max(offset, region == null ? end : region.offset());
     if (offset < end) {
@@ -361,11 +385,22 @@ final class ObjectRepair {
       state = State.BORROW;
       int blocks = (int) Math.min(HealEffect.Borrow.BLOCKS_MAX, blocksInRegion);
       borrowed = offset + (long) blocks * Limits.BLOCK_BYTES;
-      return new HealEffect.Borrow(inode, task, member(), offset / Limits.BLOCK_BYTES, blocks);
+      loanBlock = offset / Limits.BLOCK_BYTES;
+      proven = new BitSet();
+      return new HealEffect.Borrow(inode, task, member(), loanBlock, blocks, hasKin);
     }
     state = State.COMPARE;
     blocksAsked = (int) Math.min(COMPARE_BLOCKS, blocksInRegion);
+    if (offset < borrowed) {
+      int next = proven.nextSetBit(indexInLoan());
+      long end = next < 0 ? borrowed : (loanBlock + next) * Limits.BLOCK_BYTES;
+      blocksAsked = (int) Math.min(blocksAsked, (end - offset) / Limits.BLOCK_BYTES);
+    }
     return new Compare(inode, task, member(), offset, blocksAsked);
+  }
+
+  private int indexInLoan() {
+    return (int) (offset / Limits.BLOCK_BYTES - loanBlock);
   }
 
   private @Nullable HealEffect beginClearing() {

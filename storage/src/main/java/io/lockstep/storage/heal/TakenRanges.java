@@ -142,4 +142,9 @@ public final class TakenRanges {
     sizeMin = 0;
     shortest = Long.MAX_VALUE;
   }
+
+  /** Whether no client has changed any of these bytes. */
+  public boolean leaves(Range bytes) {
+    return gaps(bytes.offset(), bytes.end()).equals(List.of(bytes));
+  }
 }

@@ -264,6 +264,19 @@ public class MarkRules {
     return renewPending(marks, members, epoch);
   }
 
+  /** These members have left a copy for a snapshot to their heal. It may differ anywhere (P41). */
+  public final ObjectMarks onCopyMissed(
+      ObjectMarks marks, Collection<Integer> members, long epoch) {
+    return members.isEmpty() || marks.tombstone() || marks.isMissing()
+        ? marks
+        : renewPending(marks, members, epoch).withRegions(marks.regions().withAllMissed());
+  }
+
+  /** This member is one of those. */
+  public final ObjectMarks onCopyLeft(ObjectMarks marks) {
+    return marks.tombstone() ? marks : marks.withRegions(marks.regions().withAllMissed());
+  }
+
   /** The master has settled the other copies of a missing object, and knows its size. */
   public final ObjectMarks onSettledElsewhere(ObjectMarks marks) {
     return marks.withDirty(null);

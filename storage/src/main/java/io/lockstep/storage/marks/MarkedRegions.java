@@ -116,6 +116,10 @@ public record MarkedRegions(
     return stored(Regions.NONE, missed.union(unsettled()));
   }
 
+  MarkedRegions withAllMissed() {
+    return new MarkedRegions(latest, earlier, earlierMark, intent, Regions.ALL);
+  }
+
   MarkedRegions withoutMissed() {
     return new MarkedRegions(latest, earlier, earlierMark, intent, Regions.NONE);
   }

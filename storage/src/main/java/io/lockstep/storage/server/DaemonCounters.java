@@ -1,11 +1,16 @@
 package io.lockstep.storage.server;
 
+import io.lockstep.core.Limits;
 import io.lockstep.storage.store.ObjectTable;
+import io.lockstep.wire.message.FlushSample;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.Stream;
 
-/** The counters of a storage daemon since its start. Guarded by its adders. */
+/** The counters of a storage daemon since its start. Guarded by its atomic fields. */
 public final class DaemonCounters {
   public final ObjectTable.Counters objects = new ObjectTable.Counters();
   public final LongAdder writes = new LongAdder();
@@ -20,10 +25,26 @@ public final class DaemonCounters {
   final LongAdder badRequests = new LongAdder();
   public final LongAdder healedObjects = new LongAdder();
   public final LongAdder healedBytes = new LongAdder();
+  public final LongAdder compactedBytes = new LongAdder();
   public final LongAdder settledObjects = new LongAdder();
   public final LongAdder quarantined = new LongAdder();
 
+  private final AtomicReference<List<FlushSample>> flushes = new AtomicReference<>(List.of());
+
   DaemonCounters() {}
+
+  void onFlush(FlushSample sample) {
+    flushes.updateAndGet(
+        old ->
+            Stream.concat(old.stream(), Stream.of(sample))
+                .skip(old.size() < Limits.FLUSH_SAMPLES ? 0 : 1)
+                .toList());
+  }
+
+  /** The latest test writes on the disk, oldest first. */
+  public List<FlushSample> flushes() {
+    return flushes.get();
+  }
 
   public void onWrite(long bytes) {
     writes.increment();
@@ -45,6 +66,7 @@ public final class DaemonCounters {
     values.put("bad_requests", badRequests.sum());
     values.put("healed_objects", healedObjects.sum());
     values.put("healed_bytes", healedBytes.sum());
+    values.put("compacted_bytes", compactedBytes.sum());
     values.put("settled_objects", settledObjects.sum());
     values.put("quarantined", quarantined.sum());
     values.put("corrupt_blocks", objects.corruptBlocks.sum());

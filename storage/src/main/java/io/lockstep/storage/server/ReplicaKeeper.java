@@ -13,6 +13,7 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.disk.ScrubState;
 import io.lockstep.storage.server.replicas.QuarantineKeeper;
 import io.lockstep.storage.store.ExtentList;
+import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;
@@ -26,6 +27,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,6 +41,11 @@ import org.slf4j.LoggerFactory;
  */
 final class ReplicaKeeper {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaKeeper.class);
+
+  /**
+   * By then, a deleted replica has usually lost the hard links that kept its clones from freeing.
+   */
+  private static final long UNLINKED_NS = TimeUnit.SECONDS.toNanos(10);
 
   private final DaemonContext context;
   private final ReplicaRules rules;
@@ -60,7 +67,7 @@ final class ReplicaKeeper {
    * yet.
    */
   void open() throws IOException, Outcome {
-    if (!rules.opensFromDisk()) {
+    if (!rules.opensFromDisk() || context.db().isUnopened()) {
       registry.onOpened(List.of());
       return;
     }
@@ -117,6 +124,11 @@ final class ReplicaKeeper {
       throws IOException, Outcome {
     Replica replica = new Replica(record.set(), record.volume(), view(record.set(), config));
     context.replicas().put(record.set(), replica);
+    if (context.directories().tryMend(record.set(), record.volume())) {
+      LOG.warn(
+          "replica {}: its file 'replica' was damaged, and is mended",
+          Long.toHexString(record.set()));
+    }
     try {
       context.directories().check(record.set());
     } catch (Outcome e) {
@@ -262,7 +274,11 @@ final class ReplicaKeeper {
     EpochBarrier.run(
         context,
         disk -> disk.table().forgetSet(set),
-        () -> context.onIo(() -> deleteFiles(set, onDone)));
+        () -> {
+          Set<Family> kin = context.layers().linked().forget(set);
+          context.control().schedule(UNLINKED_NS, () -> kin.forEach(context.layers()::onReleased));
+          context.onIo(() -> deleteFiles(set, onDone));
+        });
   }
 
   /** Runs on an I/O thread. */
@@ -366,7 +382,7 @@ final class ReplicaKeeper {
 
   /** Starts a run of the background verify, unless one is under way. */
   void verify() {
-    if (!verifying) {
+    if (!verifying && !context.db().isUnopened()) {
       verifying = true;
       pass(rules.verify());
     }

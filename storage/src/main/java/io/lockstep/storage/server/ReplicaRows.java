@@ -9,6 +9,7 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.repair.HealRunner;
 import io.lockstep.storage.server.replicas.Census;
 import io.lockstep.storage.server.replicas.StampKeeper;
+import io.lockstep.storage.store.LinkedLayers;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListActivityReply;
 import io.lockstep.wire.message.ReplicaRow;
@@ -53,7 +54,12 @@ final class ReplicaRows {
         row.setHealing(true)
             .setHealDone(heal.objectsDone())
             .setHealTotal(heal.objectsFound())
+            .setHealCopiedBytes(heal.copiedBytes())
             .setHealMs(heal.ageMs());
+      }
+      LinkedLayers.Common common = context.layers().linked().common().get(record.set());
+      if (common != null) {
+        row.setKinSet(common.kin()).setCommonBytes(common.bytes());
       }
       rows.add(row.build());
     }
@@ -79,6 +85,10 @@ final class ReplicaRows {
     if (replica.isLost()) {
       row.setState("LOST");
     }
+    long allocatedBytes = replica.allocatedBytes.get();
+    if (allocatedBytes >= 0) {
+      row.setAllocatedBytes(allocatedBytes);
+    }
     List<Long> missing = replica.missing.inodes();
     row.setEpoch(replica.view().epoch())
         .setMember(replica.view().member())
@@ -88,7 +98,6 @@ final class ReplicaRows {
         .setDirty(Math.max(0, replica.dirty.sum()))
         .setPending(Math.max(0, replica.pending.sum()))
         .setBytes(Math.max(0, replica.bytes.sum()))
-        .setAllocatedBytes(replica.allocatedBytes.get())
         .setHealBytes(replica.healedBytes.sum())
         .setSettleLeftBytes(replica.settleLeftBytes.sum())
         .setNote(replica.note())

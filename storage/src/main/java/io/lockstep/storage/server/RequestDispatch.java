@@ -6,6 +6,7 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.EpochBarrier;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.objects.BallotRead;
 import io.lockstep.storage.server.objects.BatchReply;
 import io.lockstep.storage.server.objects.Changes;
 import io.lockstep.storage.server.objects.ItemOperation;
@@ -13,6 +14,8 @@ import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.objects.Reads;
 import io.lockstep.storage.server.objects.RequestOperation;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
+import io.lockstep.storage.server.objects.SharedListing;
+import io.lockstep.storage.server.repair.RunningVotes;
 import io.lockstep.storage.server.repair.Settlings;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -27,6 +30,7 @@ import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.SealObject;
 import io.lockstep.wire.message.SettleObject;
 import io.lockstep.wire.message.SyncObjects;
 import java.io.IOException;
@@ -55,10 +59,12 @@ final class RequestDispatch {
   private final DaemonContext context;
   private final Listings listings;
   private final Settlings settlings;
+  private final RunningVotes votes;
 
   RequestDispatch(DaemonContext context, Listings listings) {
     this.context = context;
     this.listings = listings;
+    this.votes = new RunningVotes(context);
     this.settlings = new Settlings(context);
   }
 
@@ -95,8 +101,10 @@ final class RequestDispatch {
       case SETTLE_OBJECT -> at(r.getSettleObject().getSet(), r.getSettleObject().getEpoch());
       case CLONE_OBJECT ->
           at(r.getCloneObject().getCopy().getSet(), r.getCloneObject().getCopy().getEpoch());
+      case COPY_OBJECTS -> at(r.getCopyObjects().getSet(), r.getCopyObjects().getEpoch());
       case CLEAR_PENDING -> at(r.getClearPending().getSet(), r.getClearPending().getEpoch());
       case DELETE_OBJECTS -> at(r.getDeleteObjects().getSet(), r.getDeleteObjects().getEpoch());
+      case CAST_BALLOT -> at(r.getCastBallot().getSet(), r.getCastBallot().getEpoch());
       case STAT_OBJECT -> new Scope(r.getStatObject().getSet(), false, 0);
       case LIST_OBJECTS -> new Scope(r.getListObjects().getSet(), false, 0);
       case HASH_OBJECT -> new Scope(r.getHashObject().getSet(), false, 0);
@@ -128,20 +136,28 @@ final class RequestDispatch {
       case ALLOCATE_OBJECT ->
           submit(r.getAllocateObject().getContext(), Changes.allocate(call, r.getAllocateObject()));
       case READ_OBJECT ->
-          submit(r.getReadObject().getContext(), Reads.read(call, r.getReadObject()));
+          submit(r.getReadObject().getContext(), Reads.read(call, r.getReadObject(), votes));
       case SEEK_OBJECT ->
           submit(r.getSeekObject().getContext(), Reads.seek(call, r.getSeekObject()));
-      case SEAL_OBJECT -> submit(r.getSealObject().getInode(), Reads.seal(call, r.getSealObject()));
+      case SEAL_OBJECT -> seal(r.getSealObject(), call);
       case STAT_OBJECT -> submit(r.getStatObject().getInode(), Reads.stat(call, r.getStatObject()));
-      case HASH_OBJECT -> submit(r.getHashObject().getInode(), Reads.hash(call, r.getHashObject()));
+      case HASH_OBJECT ->
+          submit(r.getHashObject().getInode(), Reads.hash(call, r.getHashObject(), votes));
+      case CAST_BALLOT ->
+          submit(r.getCastBallot().getInode(), new BallotRead(call, r.getCastBallot()));
       case PULL_OBJECT -> submit(r.getPullObject().getInode(), Reads.pull(call, r.getPullObject()));
       case SETTLE_OBJECT -> settle(r.getSettleObject(), call.replica().set, call);
       case CLONE_OBJECT ->
           settle(r.getCloneObject().getCopy(), r.getCloneObject().getFromSet(), call);
+      case COPY_OBJECTS -> context.toControl(() -> settlings.onRequest(call, r.getCopyObjects()));
       case LIST_MARKS -> fenceAndList(r.getListMarks(), call);
       case LIST_OBJECTS -> listObjects(r.getListObjects(), call);
       case LIST_SHARED_BLOCKS ->
-          page(call, reply -> reply.setListSharedBlocks(listings.shared(r.getListSharedBlocks())));
+          page(
+              call,
+              reply ->
+                  reply.setListSharedBlocks(
+                      new SharedListing(context, r.getListSharedBlocks()).read()));
       default -> runItems(r, call);
     }
   }
@@ -152,6 +168,22 @@ final class RequestDispatch {
 
   private void submit(long inode, DiskOperation operation) {
     context.disk(inode).submit(operation);
+  }
+
+  private void seal(SealObject request, Call call) {
+    DiskOperation seal = Reads.seal(call, request);
+    if (!request.getMissedByList().contains(call.replica().view().member())) {
+      submit(request.getInode(), seal);
+      return;
+    }
+    context.toControl(
+        () -> {
+          if (call.replica().heal.tryLookAgain(request.getEpoch())) {
+            submit(request.getInode(), seal);
+          } else {
+            seal.onFailed(ErrorCode.BUSY, "the heal of this member has ended without the copy");
+          }
+        });
   }
 
   private void settle(SettleObject request, long fromSet, Call call) {
@@ -266,15 +298,24 @@ final class RequestDispatch {
                   request.getCursor(),
                   request.getForMember(),
                   request.getEntriesMax()));
+          maybeTellHighest(request.getTellsHighest(), call, reply);
         });
   }
 
   private void listObjects(ListObjects request, Call call) {
     page(
         call,
-        reply ->
-            reply.setListMarks(
-                listings.all(request.getSet(), request.getCursor(), request.getEntriesMax())));
+        reply -> {
+          reply.setListMarks(
+              listings.all(request.getSet(), request.getCursor(), request.getEntriesMax()));
+          maybeTellHighest(request.getTellsHighest(), call, reply);
+        });
+  }
+
+  private void maybeTellHighest(boolean asked, Call call, Reply.Builder reply) throws IOException {
+    if (asked) {
+      reply.getListMarksBuilder().setHighest(context.db().highestInode(call.replica().set));
+    }
   }
 
   private void page(Call call, PageSource source) {

@@ -1,12 +1,12 @@
 package io.lockstep.storage.server;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.heal.HealRate;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.marks.MarkRules;
@@ -26,20 +26,18 @@ import io.lockstep.storage.server.replicas.LayerSweeper;
 import io.lockstep.storage.server.replicas.LeftoverSweeper;
 import io.lockstep.storage.server.replicas.MasterLink;
 import io.lockstep.storage.server.replicas.QuarantineKeeper;
+import io.lockstep.storage.server.replicas.RebuildRoom;
 import io.lockstep.storage.server.replicas.Registration;
 import io.lockstep.storage.server.replicas.SpaceGauge;
 import io.lockstep.storage.server.replicas.StampKeeper;
-import io.lockstep.storage.store.BufferPool;
-import io.lockstep.storage.store.DiskSpace;
+import io.lockstep.storage.store.DamageNote;
+import io.lockstep.storage.store.DamagedDatabase;
 import io.lockstep.storage.store.InlineRows;
 import io.lockstep.storage.store.LayerRules;
-import io.lockstep.storage.store.Layers;
+import io.lockstep.storage.store.NoRows;
 import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.ObjectTable;
-import io.lockstep.storage.store.OpenFiles;
 import io.lockstep.storage.store.OrderlyRuns;
 import io.lockstep.storage.store.ReplicaDb;
-import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.storage.store.RocksRows;
 import io.lockstep.storage.store.RowStore;
 import io.lockstep.storage.store.StorageDirectory;
@@ -57,19 +55,18 @@ import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.AdoptConfig;
 import io.lockstep.wire.message.CallBack;
+import io.lockstep.wire.message.FlushSample;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
@@ -137,7 +134,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.replicas = new ReplicaKeeper(context, rules, quarantine);
     this.stamps = new StampKeeper(context);
     configs.whenRenumbered(replicas::onRenumbered);
-    this.listings = new Listings(context.db(), context.directories(), context.layers().inline());
+    this.listings = new Listings(context.db(), context.directories(), context.layers());
     this.dispatch = new RequestDispatch(context, listings);
     this.staleMarks = new StaleMarks(context);
     this.census = new Census(context);
@@ -150,6 +147,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     context.disks().forEach(disk -> disk.table().whenUnusable(quarantine::takeUnusable));
     context.disks().forEach(disk -> disk.use(new OtherCopies(context)));
     context.layers().whenReleased(family -> context.toControl(() -> sweeper.onReleased(family)));
+    context.layers().whenRegrouped(family -> context.toControl(() -> sweeper.onRegrouped(family)));
     context
         .disks()
         .forEach(
@@ -205,69 +203,66 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     StorageDirectory data =
         StorageDirectory.open(
             options.directory(), options.cluster(), options.daemon(), UUID.randomUUID());
-    ReplicaDb db = null;
-    boolean opened = false;
+    DaemonAssembly assembly =
+        new DaemonAssembly(
+            options, peers, agents, parts.markRules(), parts.healRules(), parts.layerRules());
+    StorageDaemon daemon = null;
     try {
-      db = new ReplicaDb(parts.rows().open(options.directory().resolve("db")));
-      ReplicaDirectory directories = new ReplicaDirectory(options.directory(), data.daemon());
-      Layers layers = new Layers(db, directories, parts.layerRules());
-      DiskSpace space = new DiskSpace(options.directory(), options.reserveBytes(), layers.inline());
-      DaemonCounters counters = new DaemonCounters();
-      Map<Long, Replica> live = new ConcurrentHashMap<>();
-      DiskAgent.Tools tools =
-          new DiskAgent.Tools(
-              data, db, space, parts.markRules(), parts.healRules(), counters, agents.io(), live);
-      BufferPool buffers = new BufferPool();
-      List<DiskAgent> disks = new ArrayList<>();
-      int filesMax = Math.max(8, options.openFilesMax() / agents.disks().size());
-      agents
-          .disks()
-          .forEach(
-              agent ->
-                  disks.add(
-                      new DiskAgent(
-                          agent,
-                          new ObjectTable(
-                              tools.db(), directories, layers, buffers, filesMax, counters.objects),
-                          tools)));
-      int unsyncedMax = OpenFiles.affordable() / disks.size();
-      disks.forEach(disk -> disk.table().openFiles().limitUnsynced(unsyncedMax));
-      DaemonContext context =
-          new DaemonContext(
-              options,
-              data,
-              db,
-              directories,
-              layers,
-              space,
-              agents.control(),
-              List.copyOf(disks),
-              agents.io(),
-              peers,
-              counters,
-              live,
-              new HealRate());
-      StorageDaemon daemon = new StorageDaemon(context, agents, parts.replicaRules(), onFatal);
-      daemon.stamps.open();
-      daemon.replicas.open();
-      daemon.openInline();
-      daemon.census.open();
-      disks.forEach(disk -> disk.syncTogetherOn(directories.root()));
-      disks.forEach(disk -> disk.prefetchOn(agents.readers()));
-      opened = true;
+      try {
+        new DamageNote(data.database()).check();
+        daemon = open(assembly, data, parts.rows().open(data.database()), parts, onFatal);
+      } catch (DamagedDatabase e) {
+        String text = "the database is damaged: " + e.getMessage().replace("\n", ". ");
+        if (data.level() < FeatureLevel.FIFTH) {
+          throw new Outcome(ErrorCode.CORRUPT, text);
+        }
+        LOG.error("{}", text);
+        daemon = open(assembly, data, new NoRows(e.getMessage()), parts, onFatal);
+      }
       return daemon;
     } catch (IOException e) {
       throw new Outcome(
           StoreFailure.code(e),
           "data directory " + options.directory() + " cannot be opened: " + IoReason.of(e));
     } finally {
+      if (daemon == null) {
+        data.close();
+      }
+    }
+  }
+
+  private static StorageDaemon open(
+      DaemonAssembly assembly,
+      StorageDirectory data,
+      RowStore rows,
+      Parts parts,
+      Consumer<Outcome> onFatal)
+      throws IOException, Outcome {
+    boolean opened = false;
+    try {
+      DaemonContext context = assembly.around(data, new ReplicaDb(rows));
+      StorageDaemon daemon =
+          new StorageDaemon(context, assembly.agents(), parts.replicaRules(), onFatal);
+      daemon.stamps.open();
+      daemon.replicas.open();
+      daemon.census.open();
+      daemon.openInline();
+      context.disks().forEach(disk -> disk.syncTogetherOn(context.directories().root()));
+      context.disks().forEach(disk -> disk.prefetchOn(assembly.agents().readers()));
+      new RebuildRoom(context).start();
+      opened = true;
+      return daemon;
+    } finally {
       if (!opened) {
-        closeStore(db, data);
+        rows.close();
       }
     }
   }
 
   private void openInline() throws IOException {
+    if (context.db().isUnopened()) {
+      return;
+    }
     InlineRows rows = context.layers().inline();
     rows.open(clock());
     for (ObjectKey key : rows.keys()) {
@@ -276,13 +271,6 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       }
       context.disk(key.inode()).inline().adopt(key);
     }
-  }
-
-  private static void closeStore(ReplicaDb db, StorageDirectory data) {
-    if (db != null) {
-      db.close();
-    }
-    data.close();
   }
 
   public UUID daemon() {
@@ -321,6 +309,11 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
 
   private List<ReplicaRow> rows() {
     return ReplicaRows.of(context, replicas, heals, census, stamps);
+  }
+
+  /** Takes a test write on the daemon's disk, for the next heartbeats. Any thread may call it. */
+  public void onFlush(FlushSample sample) {
+    context.counters().onFlush(sample);
   }
 
   /** Counters by name. */
@@ -427,7 +420,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     if (durable && registered && !failed && context.data().level() >= FeatureLevel.FOURTH) {
       noteOrderlyStop();
     }
-    closeStore(context.db(), context.data());
+    context.db().close();
+    context.data().close();
   }
 
   private void noteOrderlyStop() {
@@ -449,10 +443,20 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       responder.fail(ErrorCode.CLOSING, "the storage daemon is closing");
       return;
     }
+    if (context.db().isUnopened()
+        && kind != BodyCase.CALL_BACK
+        && kind != BodyCase.LIST_QUARANTINE) {
+      payload.release();
+      responder.fail(ErrorCode.CLOSING, "the database of the storage daemon is damaged");
+      return;
+    }
+    if (request.getScrubReplicas().getStart()) {
+      context.db().scrub();
+    }
     switch (kind) {
       case ADOPT_CONFIG ->
           control(payload, responder, () -> adopt(request.getAdoptConfig(), responder));
-      case CALL_BACK -> callBack(request.getCallBack(), payload, responder);
+      case CALL_BACK -> callBack(request.getCallBack(), request.getPadding(), payload, responder);
       case ENSURE_REPLICA -> control(payload, responder, () -> ensure(request, responder));
       case DELETE_REPLICA ->
           control(
@@ -572,7 +576,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     }
   }
 
-  private void callBack(CallBack request, Payload payload, Responder responder) {
+  private void callBack(
+      CallBack request, ByteString padding, Payload payload, Responder responder) {
     long set = request.getSet();
     if (!request.getAddress().isEmpty() && !request.getAddress().equals(announced)) {
       payload.release();
@@ -580,12 +585,17 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     } else if (set == 0) {
       // At once: the control agent may wait for a busy disk, and others can reach the daemon.
       payload.release();
-      responder.reply(Reply.newBuilder().setHeardStamp(stamps.heard()).build());
+      responder.reply(Reply.newBuilder().setHeardStamp(stamps.heard()).setPadding(padding).build());
     } else {
+      Reply.Builder echo = Reply.newBuilder().setPadding(padding);
       control(
           payload,
           responder,
-          () -> configs.store(set, (code, message) -> answer(responder, code, message)));
+          () ->
+              configs.store(
+                  set,
+                  (code, message) ->
+                      responder.reply(echo.setCode(code.number()).setMessage(message).build())));
     }
   }
 
@@ -604,17 +614,17 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
 
   /**
    * An old copy must not make the replica of a new set: the true directory would return without it,
-   * and count as in step (P30). A fallback, which wants that copy, names no run.
+   * and count as in step (P30). It may even repeat the incarnation that the order names, so only
+   * the master can tell. A fallback, which wants that copy, names no run.
    */
   private void ensure(Request request, Responder responder) {
     boolean isForAnother =
         !registered
             && request.getEnsureReplica().getConfig().getMembersList().stream()
                 .filter(member -> member.getDaemon().equals(Convert.message(daemon())))
-                .filter(
+                .anyMatch(
                     member ->
-                        member.getMode() == MemberMode.RW.number() && member.getIncarnation() != 0)
-                .anyMatch(member -> oldCopy || member.getIncarnation() != incarnation());
+                        member.getMode() == MemberMode.RW.number() && member.getIncarnation() != 0);
     if (isForAnother) {
       responder.fail(ErrorCode.BUSY, "the master has not answered this daemon yet");
       return;

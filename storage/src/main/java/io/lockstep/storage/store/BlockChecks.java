@@ -108,10 +108,8 @@ final class BlockChecks {
     try {
       try {
         open.read(chunk.limit(length), offset);
-      } catch (LostLayer e) {
-        throw e;
-      } catch (IOException e) {
-        return wrongOneByOne(open, offset, length, e);
+      } catch (BadSector e) {
+        return wrongByHalves(open, offset, length, unchecked);
       }
       int end = chunk.position();
       for (int at = 0; at < length; at += BLOCK) {
@@ -129,31 +127,38 @@ final class BlockChecks {
     }
   }
 
-  /**
-   * Finds the bad sectors of a range that could not be read. Writing them anew mends them. If no
-   * block can be read, the disk as a whole has failed, and that failure is thrown.
-   */
-  private List<Long> wrongOneByOne(ObjectBytes open, long offset, int length, IOException failure)
+  /** For a range with bad sectors. They are known by now, so the disk does not try them again. */
+  private List<Long> wrongByHalves(ObjectBytes open, long offset, int length, Visitor unchecked)
       throws IOException, Outcome {
-    List<Long> wrong = new ArrayList<>();
-    long blocks = BlockSums.blocks(length);
-    int unreadable = 0;
-    for (long block = offset / BLOCK; block < offset / BLOCK + blocks; block++) {
-      boolean known = sums.isKnown(block);
-      int expected = sums.sum(block);
-      try {
-        if (readSum(open, block) != expected && known) {
-          wrong.add(block);
-        }
-      } catch (IOException e) {
-        wrong.add(block);
-        unreadable++;
-      }
+    int half = (int) BlockSums.blocks(length) / 2 * BLOCK;
+    if (half == 0) {
+      return List.of(offset / BLOCK);
     }
-    if (unreadable == blocks && blocks > 1) {
-      throw failure;
-    }
+    List<Long> wrong = new ArrayList<>(wrong(open, offset, half, unchecked));
+    wrong.addAll(wrong(open, offset + half, length - half, unchecked));
     return wrong;
+  }
+
+  /** Reads into {@code chunk}. Returns whether all is zero, and not just because of damage. */
+  boolean areSoundZeros(ObjectBytes open, ByteBuffer chunk, long offset)
+      throws IOException, Outcome {
+    try {
+      open.read(chunk, offset);
+    } catch (BadSector e) {
+      return false;
+    }
+    for (int at = 0; at < chunk.position(); ) {
+      long block = (offset + at) / BLOCK;
+      int count = (int) Math.min(chunk.position() - at, BLOCK - (offset + at) % BLOCK);
+      boolean expected =
+          !sums.isKnown(block)
+              || sums.sum(block) == (count < BLOCK ? readSum(open, block) : ZERO_BLOCK_SUM);
+      if (!expected || !chunk.slice(at, count).equals(ZEROS.slice(0, count))) {
+        return false;
+      }
+      at += count;
+    }
+    return true;
   }
 
   /** Whether the checksum of this block is known, and that of these bytes is another one. */
@@ -202,7 +207,7 @@ final class BlockChecks {
   }
 
   /** The checksum of the bytes, filled up with zeros to a whole block. */
-  private static int paddedSum(ByteBuffer bytes) {
+  static int paddedSum(ByteBuffer bytes) {
     int missing = BLOCK - bytes.remaining();
     if (missing == BLOCK) {
       return ZERO_BLOCK_SUM;

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,11 @@ final class BlockMap {
   record Run(long layer, long from, long to) {
     Range bytes() {
       return new Range(from * Limits.BLOCK_BYTES, to * Limits.BLOCK_BYTES);
+    }
+
+    /** Enters this run into a list of layers that begins with the block {@code first}. */
+    void fill(long[] layers, long first) {
+      Arrays.fill(layers, (int) (from - first), (int) (to - first), layer);
     }
   }
 
@@ -144,6 +150,11 @@ final class BlockMap {
     return runs;
   }
 
+  /** The first block of the next group that may have a row, or {@code end}. */
+  long nextWithRow(long block, long end) throws IOException {
+    return block >= end ? end : Math.min(end, (long) nextRow(group(block), group(end) + 1) * GROUP);
+  }
+
   /** The parts of a range of bytes that are in the head. The range begins at a block. */
   List<Range> inHead(Range range) throws IOException {
     return runs(range.offset() / Limits.BLOCK_BYTES, BlockSums.blocks(range.end())).stream()
@@ -215,6 +226,26 @@ final class BlockMap {
         changes.groups.put(group, MapFormat.encode(layers));
       }
     }
+  }
+
+  /**
+   * Gives each block of a group the layer {@code to}, if it is in the layer that {@code from} has
+   * for it. Returns those blocks, counted from the group's first.
+   */
+  BitSet move(long first, long[] from, long to) throws IOException {
+    long[] layers = layers(group(first));
+    BitSet moved = new BitSet();
+    for (int i = 0; i < GROUP; i++) {
+      if (from[i] != HOLE && layers[i] == from[i]) {
+        layers[i] = to;
+        moved.set(i);
+      }
+    }
+    if (!moved.isEmpty()) {
+      unstored.getFirst().groups.put(group(first), MapFormat.encode(layers));
+      unstored.getFirst().releases = true;
+    }
+    return moved;
   }
 
   /** Notes the size of the object. Blocks beyond it become holes. */

@@ -5,12 +5,14 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.RangeSet;
 import io.lockstep.storage.marks.Regions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.function.BiPredicate;
 import java.util.function.IntConsumer;
 
@@ -20,7 +22,8 @@ import java.util.function.IntConsumer;
  *
  * <p>While the object is written, the checksums are kept in memory. They are stored after the data
  * is durable, in the batch that clears the dirty mark, in groups of 256 blocks. Stored checksums of
- * the regions that an earlier run left marked may be older than the data. They are never used.
+ * the regions that an earlier run left marked may be older than the data. They refuse no block, and
+ * only serve as evidence in a vote ({@link Doubts}).
  *
  * <pre>
  * u8 version = 1   u8 zero   u16 count of blocks   count x u32 CRC32C   bits of the known ones, lowest first
@@ -51,6 +54,7 @@ final class BlockSums {
   /** Stored rows from this group on are void, too. */
   private int voidFrom = Integer.MAX_VALUE;
 
+  private final RangeSet doubted = new RangeSet();
   private int modifiedCount;
   private final IntConsumer onGroups;
 
@@ -99,6 +103,22 @@ final class BlockSums {
     return group(block).sums[(int) (block % GROUP_BLOCKS)];
   }
 
+  /** The bytes that were {@link #distrust(Regions) distrusted}, and not checked since. */
+  RangeSet doubted() {
+    return doubted;
+  }
+
+  /** The checksum in the stored row, even if that is void. */
+  OptionalInt stored(long block) throws IOException, Outcome {
+    Group group = new Group();
+    byte[] row = db.sums(key, Math.toIntExact(block / GROUP_BLOCKS));
+    if (row != null) {
+      decode(row, group);
+    }
+    int index = (int) (block % GROUP_BLOCKS);
+    return group.known.get(index) ? OptionalInt.of(group.sums[index]) : OptionalInt.empty();
+  }
+
   /** Whether the group of this block knows no other checksum. */
   boolean groupHasOnly(long block, int sum) throws IOException, Outcome {
     Group group = group(block);
@@ -145,12 +165,22 @@ final class BlockSums {
     }
     voided.clear();
     voidFrom = Integer.MAX_VALUE;
+    spill(batch);
+  }
+
+  /** Stores the changed groups to free their memory. Other void rows stay, as evidence. */
+  void spill(DbBatch batch) {
     if (modifiedCount == 0) {
       return;
     }
     for (Map.Entry<Integer, Group> entry : groups.entrySet()) {
       if (entry.getValue().modified) {
         entry.getValue().modified = false;
+        if (entry.getKey() >= voidFrom) {
+          voided.set(voidFrom, entry.getKey());
+          voidFrom = entry.getKey() + 1;
+        }
+        voided.clear(entry.getKey());
         batch.putSums(key, entry.getKey(), encode(entry.getValue()));
       }
     }
@@ -165,6 +195,7 @@ final class BlockSums {
 
   /** Forgets the checksums of these bytes. */
   void distrust(Regions regions) {
+    regions.ranges().forEach(doubted::add);
     removeGroups(
         (number, group) -> regions.covers(number * GROUP_BYTES, (number + 1) * GROUP_BYTES));
     for (Range range : regions.ranges()) {

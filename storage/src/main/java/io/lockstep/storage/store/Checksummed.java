@@ -1,9 +1,13 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
 
@@ -60,6 +64,8 @@ final class Checksummed {
           ErrorCode.CORRUPT, path + " is of kind " + foundKind + ", expected " + kind);
     }
     int foundVersion = version(file);
+    String newer = ", which names the newer format " + foundVersion + ",";
+    byte[] opened = open(file, foundVersion > version ? path + newer : path);
     if (foundVersion > version) {
       throw new Outcome(
           ErrorCode.WRONG_VERSION,
@@ -70,8 +76,20 @@ final class Checksummed {
               + version
               + ": use a newer Lockstep");
     }
-    byte[] opened = open(file, path);
+
     return ByteBuffer.wrap(opened, HEADER_BYTES, opened.length - HEADER_BYTES).slice();
+  }
+
+  /** Reads the {@link #content} of a file. A bad sector is CORRUPT, too. */
+  static ByteBuffer read(Path file, String kind, int version) throws IOException, Outcome {
+    try {
+      return content(Files.readAllBytes(file), kind, version, file.toString());
+    } catch (IOException e) {
+      if (DamagedDatabase.isUnreadable(e)) {
+        throw new Outcome(ErrorCode.CORRUPT, file + " cannot be read: " + IoReason.of(e));
+      }
+      throw e;
+    }
   }
 
   /** The version of a file whose {@link #content} can be read. */

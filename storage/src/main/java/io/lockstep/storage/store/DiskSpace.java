@@ -33,6 +33,7 @@ public final class DiskSpace {
   private static final long FRESH_NS = 200_000_000L;
   private static final long FULL_BYTES = 4L << 20;
 
+  private final String filesystem;
   private final Probe probe;
   private final InodeSpace inodes;
   private volatile long capacityBytes;
@@ -64,11 +65,14 @@ public final class DiskSpace {
       Path directory, long reserveBytes, LongSupplier promisedBytes, LongSupplier promisedInodes)
       throws IOException {
     FileStore store = Files.getFileStore(directory);
+    this.filesystem = store.type();
+    BtrfsSpace btrfs = filesystem.equals("btrfs") ? BtrfsSpace.tryOpen(directory) : null;
     this.probe =
         new Probe() {
           @Override
           public long freeBytes() throws IOException {
-            return store.getUsableSpace() - promisedBytes.getAsLong();
+            long uncommitted = btrfs == null ? 0 : btrfs.uncommittedBytes();
+            return store.getUsableSpace() - uncommitted - promisedBytes.getAsLong();
           }
 
           @Override
@@ -87,10 +91,21 @@ public final class DiskSpace {
   }
 
   public DiskSpace(Probe probe, long capacityBytes, long reserveBytes) {
+    this.filesystem = "";
     this.probe = probe;
     this.inodes = InodeSpace.UNLIMITED;
     this.capacityBytes = capacityBytes;
     this.reserveBytes = reserveBytes;
+  }
+
+  /** Whether a block that has data needs new space when it is written again. */
+  boolean copiesOnWrite() {
+    return filesystem.equals("btrfs") || filesystem.equals("zfs");
+  }
+
+  /** Whether a search for holes in a file that was just written can take seconds. */
+  public boolean seeksSlowly() {
+    return filesystem.equals("zfs");
   }
 
   public InodeSpace inodes() {

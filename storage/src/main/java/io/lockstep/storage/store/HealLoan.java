@@ -3,31 +3,54 @@ package io.lockstep.storage.store;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.store.BlockMap.Run;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Single blocks on their way into a relative that is being healed. The rules of a {@link Loan}
- * apply (I12), but the objects may differ in size, and no checksums come along: heal compares the
- * blocks with its source afterwards.
+ * apply (I12), but the objects may differ in size. Checksums come along only for the blocks that no
+ * mark of the lender covers. Heal has to compare all others with its source (P40).
  *
  * <p>Confined to the disk agent of the lender, then to that of the borrower.
  */
 public final class HealLoan implements AutoCloseable {
   private static final int BLOCK = Limits.BLOCK_BYTES;
 
+  /** A block without a checksum is usually a hole. */
+  static final int SUM_OF_ZEROS = BlockChecks.paddedSum(ByteBuffer.allocate(0));
+
   private final Layers layers;
   private final Family family;
+  private final long from;
   private final List<Run> lent = new ArrayList<>();
+  private final BitSet unmarked = new BitSet();
+  private final BitSet givenUnmarked = new BitSet();
+  private final BitSet known = new BitSet();
+  private final int[] sums;
 
-  private HealLoan(Layers layers, Family family) {
+  /** The borrower's family, if that is in another replica. */
+  private @Nullable Family linked;
+
+  private HealLoan(Layers layers, Family family, long from, int blocks) {
     this.layers = layers;
     this.family = family;
+    this.from = from;
+    this.sums = new int[blocks];
     layers.loans().begin(family);
   }
 
@@ -49,9 +72,9 @@ public final class HealLoan implements AutoCloseable {
     if (lender.isLost() || lender.isDamaged() || lender.marks().tombstone() || !lender.exists()) {
       return null;
     }
-    Family joined = familyOf(layers, borrower);
+    Family joined = borrower.set() == lender.key().set() ? familyOf(layers, borrower) : null;
     BlockMap map = lender.backing().mapOrNew(joined == null ? layers.newNumber() : joined.id());
-    HealLoan loan = new HealLoan(layers, map.family());
+    HealLoan loan = new HealLoan(layers, map.family(), from, blocks.length());
     try {
       // Only now is the family safe from the sweep that follows the loss of its last object.
       if (joined == null || map.family().equals(familyOf(layers, borrower))) {
@@ -60,12 +83,56 @@ public final class HealLoan implements AutoCloseable {
           lender.backing().freeze(map);
         }
         runs.stream().filter(run -> map.isFrozen(run.layer())).forEach(loan.lent::add);
+        loan.noteUnmarked(lender);
       }
       return loan;
     } catch (IOException | Outcome e) {
       loan.close();
       throw e;
     }
+  }
+
+  private void noteUnmarked(StoredObject lender) throws IOException, Outcome {
+    if (lender.marks().healing() || !hasAllLayers()) {
+      return;
+    }
+    lent.forEach(run -> unmarked.set(index(run.from()), index(run.to())));
+    clear(unmarked, from, lender.marks().regions().unsettled());
+    for (int i = unmarked.nextSetBit(0); i >= 0; i = unmarked.nextSetBit(i + 1)) {
+      known.set(i, lender.sums().isKnown(from + i));
+      sums[i] = lender.sums().sum(from + i);
+    }
+  }
+
+  /** No comparison will notice a layer that is gone or cut. */
+  private boolean hasAllLayers() throws IOException {
+    Map<Long, Long> ends = new HashMap<>();
+    lent.forEach(run -> ends.merge(run.layer(), run.bytes().end(), Math::max));
+    for (Map.Entry<Long, Long> end : ends.entrySet()) {
+      Path file = layers.path(family, end.getKey());
+      if (!Files.exists(file) || Files.size(file) <= end.getValue() - BLOCK) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Clears the blocks that these regions touch. Bit 0 is block {@code from}. */
+  public static void clear(BitSet blocks, long from, Regions regions) {
+    Regions all = Regions.of(from * BLOCK, (from + blocks.length()) * BLOCK);
+    for (Range range : regions.narrowedTo(all).ranges()) {
+      blocks.clear(
+          (int) (range.offset() / BLOCK - from), (int) (BlockSums.blocks(range.end()) - from));
+    }
+  }
+
+  private int index(long block) {
+    return (int) (block - from);
+  }
+
+  /** The checksum of one of {@link #givenUnmarked()}; that of zeros if it has none. */
+  public int sumOf(int index) {
+    return known.get(index) ? sums[index] : SUM_OF_ZEROS;
   }
 
   private static @Nullable Family familyOf(Layers layers, ObjectKey key) throws IOException {
@@ -99,19 +166,25 @@ public final class HealLoan implements AutoCloseable {
       }
     }
     given.removeIf(run -> run.from() >= run.to());
-    BlockMap map = borrower.backing().mapOrNew(family.id());
-    if (given.isEmpty() || !map.family().equals(family) || map.header().sizeBytes() != size) {
+    boolean foreign = borrower.key().set() != family.set();
+    BlockMap map = borrower.backing().mapOrNew(foreign ? layers.newNumber() : family.id());
+    if (given.isEmpty()
+        || map.header().sizeBytes() != size
+        || !(foreign ? tryPrepareLinks(map.family()) : map.family().equals(family))) {
       return;
     }
-    for (Run run : given) {
-      for (long block = run.from(); block < run.to(); block++) {
-        if (borrower.sums().isKnown(block)) {
-          borrower.sums().forget(block);
-        }
+    BitSet taken = new BitSet();
+    given.forEach(run -> taken.set(index(run.from()), index(run.to())));
+    for (int i = taken.nextSetBit(0); i >= 0; i = taken.nextSetBit(i + 1)) {
+      if (borrower.sums().isKnown(from + i)) {
+        borrower.sums().forget(from + i);
       }
     }
     borrower.backing().setMap(map);
     try {
+      if (foreign && !tryLink(map, given)) {
+        return;
+      }
       for (Run run : given) {
         map.put(run);
       }
@@ -121,11 +194,42 @@ public final class HealLoan implements AutoCloseable {
       throw borrower.backing().stop(e);
     }
     layers.rules().free(borrower.backing().path(), given.stream().map(Run::bytes).toList());
+    taken.and(unmarked);
+    for (int i = taken.nextSetBit(0); i >= 0; i = taken.nextSetBit(i + 1)) {
+      if (known.get(i)) {
+        borrower.sums().put(from + i, sums[i]);
+      }
+    }
+    givenUnmarked.or(taken);
+  }
+
+  /** The blocks that were given, and that no mark of the lender covers. Bit 0 is {@code from}. */
+  public BitSet givenUnmarked() {
+    return (BitSet) givenUnmarked.clone();
+  }
+
+  /** The directory comes before the map: a {@link ReplicaWalk} finds maps only through it. */
+  private boolean tryPrepareLinks(Family target) {
+    RareBranch.HEAL_BORROWS_FROM_OTHER_SET.reach();
+    linked = target;
+    layers.loans().begin(target);
+    return layers.tryEnsureDirectory(target);
+  }
+
+  private boolean tryLink(BlockMap map, List<Run> runs) throws IOException {
+    // The next run would put links into quarantine if their family had no object.
+    layers.commit(map);
+    Set<Long> frozen = runs.stream().map(Run::layer).collect(Collectors.toCollection(TreeSet::new));
+    return layers.tryLink(family, map.family(), frozen);
   }
 
   @Override
   public void close() {
     layers.loans().end(family);
     layers.onReleased(family);
+    if (linked != null) {
+      layers.loans().end(linked);
+      layers.onReleased(linked);
+    }
   }
 }

@@ -244,7 +244,7 @@ public final class Holes {
     };
   }
 
-  private static int errno() {
+  static int errno() {
     return LastError.getLastError(Runtime.getSystemRuntime());
   }
 

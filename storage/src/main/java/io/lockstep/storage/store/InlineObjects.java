@@ -55,7 +55,7 @@ public final class InlineObjects {
         && !object.exists();
   }
 
-  /** Puts the bytes into the batch of the object's first dirty mark. */
+  /** Puts the bytes into the batch of the object's first marks. */
   public Birth begin(StoredObject object, byte[] bytes, DbBatch batch) {
     return new Birth(object, bytes, rows.put(object.key(), bytes, batch));
   }

@@ -33,6 +33,11 @@ public class LayerRules {
     return 256 << 20;
   }
 
+  /** The scattered blocks of one MiB are moved together if that saves this many reads. */
+  protected int savedReadsMin() {
+    return 4;
+  }
+
   protected InlineLimits inlineLimits() {
     return InlineLimits.PRODUCTION;
   }
@@ -65,6 +70,11 @@ public class LayerRules {
   /** After this, a read of these regions shows nothing that a failed sync has left in memory. */
   protected void dropCleanPages(Path file, Regions regions) throws IOException {
     PageCache.dropClean(file, regions);
+  }
+
+  /** Whether these bytes can be read without the disk. */
+  protected boolean isCached(Path file, Range bytes) {
+    return PageCache.holds(file, bytes);
   }
 
   /** Whether a sync of an object waits until its map is durable. */

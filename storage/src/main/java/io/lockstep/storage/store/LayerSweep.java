@@ -48,6 +48,7 @@ public final class LayerSweep implements Sweep {
   private boolean mapsSynced;
 
   private boolean spared;
+  private boolean scattered;
 
   public LayerSweep(Layers layers, Family family) {
     this.layers = layers;
@@ -72,6 +73,11 @@ public final class LayerSweep implements Sweep {
     return spared;
   }
 
+  @Override
+  public boolean hasSeenScatter() {
+    return scattered;
+  }
+
   /**
    * Sweeps the next range, unless a loan is in the way. Blocks. Returns true after the last one.
    */
@@ -85,6 +91,8 @@ public final class LayerSweep implements Sweep {
       frozen.clear();
       frozen.addAll(ReplicaDirectory.numbers(layers.directory(family)));
       maps.forEach(map -> frozen.remove(map.head()));
+      // If it is the link of a clone, nothing announces the end of its growth.
+      spared |= frozen.remove(layers.growing());
     }
     Map<Long, BitSet> named = namedBlocks(maps);
     // Only a loan makes links, so these count under the same condition as the maps.
@@ -182,7 +190,9 @@ public final class LayerSweep implements Sweep {
   private Map<Long, BitSet> namedBlocks(List<BlockMap> maps) throws IOException {
     Map<Long, BitSet> named = new HashMap<>();
     for (BlockMap map : maps) {
-      for (Run run : map.runs(from, from + STEP_BLOCKS)) {
+      List<Run> runs = map.runs(from, from + STEP_BLOCKS);
+      scattered |= runs.size() > layers.rules().savedReadsMin();
+      for (Run run : runs) {
         named
             .computeIfAbsent(run.layer(), layer -> new BitSet())
             .set((int) (run.from() - from), (int) (run.to() - from));

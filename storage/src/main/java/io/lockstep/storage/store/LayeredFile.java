@@ -119,7 +119,8 @@ final class LayeredFile implements ObjectBytes {
    * A failed write may have left the head's length only in memory, and no entry in the map. The
    * length reaches the disk with a byte at the end, which is never read.
    */
-  void rewriteUnmappedEnd() throws IOException {
+  @Override
+  public void rewriteUnmappedEnd() throws IOException {
     long last = size() - 1;
     if (last >= 0
         && map.layer(last / BLOCK) != map.head()

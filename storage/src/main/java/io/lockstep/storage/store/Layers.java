@@ -40,6 +40,7 @@ public final class Layers {
   private final ReplicaDirectory directories;
   private final LayerRules rules;
   private final Loans<Family> loans = new Loans<>();
+  private final LinkedLayers linked = new LinkedLayers();
   private final Trash trash;
 
   /** The upper half of this run's layer numbers. No number is used twice. */
@@ -51,6 +52,10 @@ public final class Layers {
   private final AtomicLong numbered = new AtomicLong();
   private volatile boolean seriesStored;
   private volatile Consumer<Family> whenReleased = family -> {};
+  private volatile Consumer<Family> whenRegrouped = family -> {};
+
+  /** The {@link GrowingLayer}, or a hole. */
+  private volatile long growing;
 
   public Layers(ReplicaDb db, ReplicaDirectory directories, LayerRules rules)
       throws IOException, Outcome {
@@ -70,6 +75,11 @@ public final class Layers {
     if (rowsDropped) {
       onReleased(Family.ROWS);
     }
+  }
+
+  /** Sets who learns of each family that has got a layer, or lost an object. Any thread. */
+  public void whenRegrouped(Consumer<Family> listener) {
+    whenRegrouped = listener;
   }
 
   /** Takes a file or directory from its place, durably, and deletes it in the background. */
@@ -237,6 +247,11 @@ public final class Layers {
       if (rules.syncsLinks()) {
         DurableFiles.sync(directory);
       }
+      for (long layer : frozen) {
+        long bytes = Files.size(path(to, layer));
+        linked.add(from, layer, bytes);
+        linked.add(to, layer, bytes);
+      }
       return true;
     } catch (IOException e) {
       LOG.warn("layers {} are copied instead of shared: {}", from, IoReason.withFile(e));
@@ -254,6 +269,10 @@ public final class Layers {
     return Files.exists(file) && (int) Files.getAttribute(file, "unix:nlink") > 1;
   }
 
+  public LinkedLayers linked() {
+    return linked;
+  }
+
   void finishFreeze(ObjectKey key, BlockMap map) throws IOException {
     Path head = directories.object(key);
     Path frozen = path(map.family(), map.header().frozen());
@@ -261,6 +280,7 @@ public final class Layers {
       DurableFiles.move(head, frozen);
     }
     DurableFiles.move(path(map.family(), map.head()), head);
+    whenRegrouped.accept(map.family());
   }
 
   /** Stores the sealed changes of a map. They are durable with the next sync of the database. */
@@ -292,9 +312,11 @@ public final class Layers {
       db.sync();
     }
     onReleased(map.family());
+    whenRegrouped.accept(map.family());
   }
 
-  void onReleased(Family family) {
+  /** Internal. The family may have blocks to free. */
+  public void onReleased(Family family) {
     whenReleased.accept(family);
   }
 
@@ -304,6 +326,18 @@ public final class Layers {
 
   Path path(Family family, long layer) {
     return directory(family).resolve(ReplicaDirectory.hex(layer));
+  }
+
+  Path head(ObjectKey key) {
+    return directories.object(key);
+  }
+
+  long growing() {
+    return growing;
+  }
+
+  void setGrowing(long layer) {
+    growing = layer;
   }
 
   ReplicaDb db() {

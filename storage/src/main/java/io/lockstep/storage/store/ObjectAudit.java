@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -95,12 +96,15 @@ public final class ObjectAudit {
     whole.put(bytes.duplicate()).clear();
     try {
       if (!checks.sums().isKnown(block)) {
-        return true;
+        return !backing.badBlocks().all().contains(block);
       }
       if (checks.isWrong(block, whole)) {
         return false;
       }
       open = backing.bytes();
+      if (open instanceof SparingFile file && file.tryMendLayer(block, whole.clear())) {
+        return true;
+      }
       backing.onChanged();
       open.write(whole.clear().limit((int) Math.min(BLOCK, backing.size() - at)), at);
       return true;
@@ -110,11 +114,33 @@ public final class ObjectAudit {
   }
 
   /**
+   * Gives an unreadable block without a checksum that of these bytes. Both copies must be in step
+   * and at rest.
+   */
+  public void learnIfUnreadable(long block, ByteBuffer bytes) throws IOException, Outcome {
+    if (backing.badBlocks().all().contains(block)
+        && bytes.remaining() == Math.min(BLOCK, backing.size() - block * BLOCK)) {
+      checks.learn(block, bytes);
+    }
+  }
+
+  /** Lets the disk try the blocks again that it could not read a while ago. */
+  public void maybeForgetBadBlocks(long nowNs) {
+    backing.badBlocks().maybeForget(nowNs);
+  }
+
+  /**
    * Hashes each block of the file that is on the disk now, whatever is in memory. The last block is
    * not filled up. Empty if there is no file.
    */
   public BlockHashes hashesOnDisk(long offset, int blocks) throws Outcome {
     return hashes(offset, blocks, (block, bytes) -> {});
+  }
+
+  /** Internal. The same, and passes on the checksum of each block. */
+  public BlockHashes hashesOnDisk(long offset, int blocks, IntConsumer onSum) throws Outcome {
+    return hashes(
+        offset, blocks, (block, bytes) -> onSum.accept(BlockChecks.paddedSum(bytes.duplicate())));
   }
 
   /**

@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.store.BlockMap.Run;
 import io.lockstep.wire.Convert;
@@ -43,6 +44,10 @@ final class ObjectBacking {
 
     void onLayerLost();
 
+    void onUnreadable(long block);
+
+    BufferPool buffers();
+
     void onFailed(IOException failure);
 
     void onStopped();
@@ -52,6 +57,7 @@ final class ObjectBacking {
   private final Path path;
   private final Layers layers;
   private final Owner owner;
+  private final BadBlocks badBlocks = new BadBlocks();
 
   private @Nullable ObjectFile file;
   private @Nullable BlockMap map;
@@ -167,6 +173,7 @@ final class ObjectBacking {
       }
     }
     Holes.punch(path, Convert.wholeBlocks(from), end);
+    badBlocks.onReplaced(new Range(Convert.wholeBlocks(from), end));
   }
 
   long seek(long offset, boolean hole) throws Outcome {
@@ -194,6 +201,11 @@ final class ObjectBacking {
   void onWritten(long bytes) {
     onChanged();
     writtenBytes += bytes;
+  }
+
+  /** Rises with each change. */
+  long changes() {
+    return changes;
   }
 
   long writtenBytes() {
@@ -373,7 +385,16 @@ final class ObjectBacking {
   }
 
   ObjectBytes withLayers(ObjectFile head) {
-    return map == null ? head : new LayeredFile(head, map, layers);
+    ObjectBytes plain = map == null ? head : new LayeredFile(head, map, layers);
+    return new SparingFile(plain, files(), badBlocks, owner.buffers());
+  }
+
+  ObjectFiles files() {
+    return new ObjectFiles(path, map, layers);
+  }
+
+  BadBlocks badBlocks() {
+    return badBlocks;
   }
 
   private ObjectFile file() throws IOException, Outcome {
@@ -475,6 +496,7 @@ final class ObjectBacking {
 
   void deleteFile() throws Outcome {
     closeFile();
+    badBlocks.onReplaced(Range.ALL);
     boolean hadFile = inline == null;
     try {
       if (!hadFile) {
@@ -501,6 +523,7 @@ final class ObjectBacking {
     try {
       Files.createDirectories(path.getParent());
       DurableFiles.move(other, path);
+      badBlocks.onReplaced(Range.ALL);
       removeMap();
       removeRow();
     } catch (IOException e) {
@@ -606,6 +629,7 @@ final class ObjectBacking {
 
   /** Ends a stop. As in a crash, the changes of the map that were not stored are lost. */
   void reopen() throws Outcome {
+    badBlocks.onReplaced(Range.ALL);
     closeFile();
     try {
       map = layers.load(key);
@@ -626,8 +650,17 @@ final class ObjectBacking {
 
   /** The outcome of a failure that has changed nothing, and so does not stop the object. */
   Outcome failed(IOException e) {
-    owner.onFailed(e);
+    report(e);
     return new Outcome(StoreFailure.code(e), "object " + key + ": " + IoReason.of(e));
+  }
+
+  /** Reports a failure of the disk, and bad blocks for repair. A repair looks at a whole group. */
+  void report(IOException e) {
+    owner.onFailed(e);
+    Long block = e instanceof BadSector ? badBlocks.all().ceiling(0L) : null;
+    for (; block != null; block = badBlocks.all().ceiling(block + BlockSums.GROUP_BLOCKS)) {
+      owner.onUnreadable(block);
+    }
   }
 
   void noteLost(LostLayer layer) {

@@ -10,6 +10,19 @@ interface ObjectBytes {
   /** Reads until the buffer is full or the object ends. */
   void read(ByteBuffer target, long offset) throws IOException;
 
+  /**
+   * As {@link #read}, for a direct buffer and bytes before the object's end. False if that might
+   * wait for the disk.
+   */
+  default boolean tryReadCached(ByteBuffer target, long offset, CachedReads cache)
+      throws IOException {
+    read(target, offset);
+    return true;
+  }
+
+  /** See {@link LayeredFile}. Other objects have nothing to do. */
+  default void rewriteUnmappedEnd() throws IOException {}
+
   void write(ByteBuffer bytes, long offset) throws IOException;
 
   /** Truncates the object, or extends it with a hole. */

@@ -82,6 +82,7 @@ public final class ObjectTable {
   private final LinkedHashMap<ObjectKey, StoredObject> objects =
       new LinkedHashMap<>(256, 0.75f, true);
   private final OpenFiles open;
+  private final CachedReads cachedReads = new CachedReads();
   private final LinkedHashSet<ObjectKey> forgotten = new LinkedHashSet<>();
   private int sumGroups;
   private ForeignFiles whenForeign = key -> {};
@@ -303,6 +304,7 @@ public final class ObjectTable {
 
   void onClosed(ObjectBacking backing) {
     open.onClosed(backing);
+    cachedReads.close(backing.files().head());
     counters.openFiles.decrement();
   }
 
@@ -339,7 +341,7 @@ public final class ObjectTable {
       while (sumGroups > SUM_GROUPS_MAX * 3 / 4 && oldest.hasNext()) {
         StoredObject object = oldest.next();
         if (!object.marks().isSettled()) {
-          object.flushSums(batch);
+          object.sums().spill(batch);
         }
         object.sums().trim();
       }
@@ -366,6 +368,10 @@ public final class ObjectTable {
 
   Layers layers() {
     return layers;
+  }
+
+  CachedReads cachedReads() {
+    return cachedReads;
   }
 
   BufferPool buffers() {

@@ -121,6 +121,17 @@ public final class OccupiedBlocks {
     return missing.bytes();
   }
 
+  /** Whether any of the head's blocks in these ranges is written, not just preallocated. */
+  boolean hasDataInHead(List<Range> ranges) throws IOException {
+    RangeSet written = new RangeSet();
+    try (FileExtents disk = new FileExtents(RANGES_MAX)) {
+      for (Range range : ranges) {
+        disk.tryMap(backing.path(), range, /* unwritten= */ false, written::add);
+      }
+    }
+    return written.count() > 0;
+  }
+
   /** As {@link #mapped}, without the reserved blocks. */
   private Map<Path, RangeSet> files(Range range, int runsMax) throws IOException {
     Map<Path, RangeSet> files = mapped(range, runsMax);

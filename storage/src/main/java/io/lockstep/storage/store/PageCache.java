@@ -11,15 +11,23 @@ import java.nio.file.Path;
  * Immutable.
  */
 final class PageCache {
+  private static final int WILL_NEED = 3;
   private static final int DONT_NEED = 4;
   private static final int NO_ACCESS = 0;
   private static final int SHARED = 1;
   private static final long MAP_FAILED = -1;
 
   /** The kernel keeps a folio that a range covers only in part. */
-  private static final long FOLIO_BYTES_MAX = 2 << 20;
+  static final long FOLIO_BYTES_MAX = 2 << 20;
 
   private PageCache() {}
+
+  /** All bytes that may share a folio with these. */
+  static Range folios(Range bytes) {
+    return new Range(
+        bytes.offset() - bytes.offset() % FOLIO_BYTES_MAX,
+        bytes.end() + Math.floorMod(-bytes.end(), FOLIO_BYTES_MAX));
+  }
 
   /** Whether all these bytes are cached; false if the kernel does not say. Starts no reading. */
   static boolean holds(Path file, Range bytes) {
@@ -48,6 +56,21 @@ final class PageCache {
       cached &= (page & 1) != 0;
     }
     return cached;
+  }
+
+  /** Has the disk begin to read these bytes, and does not wait. A failure shows in their read. */
+  static void request(Path file, Range bytes) {
+    Holes.LibC libc = Holes.calls(file);
+    if (libc == null) {
+      return;
+    }
+    try {
+      int fd = Holes.open(libc, file);
+      libc.posix_fadvise(fd, bytes.offset(), bytes.length(), WILL_NEED);
+      libc.close(fd);
+    } catch (IOException e) {
+      // The read reports a lost file, too.
+    }
   }
 
   /** Dirty pages stay, so no write that can still reach the disk is lost. */

@@ -2,10 +2,15 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.DurableFiles;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
+import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -25,6 +30,7 @@ import java.util.stream.Stream;
  */
 public final class Quarantine {
   private static final String REASON = ".reason";
+  private static final int SHRINK_FILES_MAX = 1024;
 
   /**
    * One thing in quarantine. Immutable.
@@ -77,8 +83,7 @@ public final class Quarantine {
   }
 
   private static Entry entry(Path file) throws IOException {
-    Path reason = reasonFile(file);
-    String text = Files.exists(reason) ? Files.readString(reason).trim() : "nobody wrote down why";
+    String text = reason(file);
     int end = text.lastIndexOf('\n');
     String hours = text.substring(end + 1);
     boolean counted = end > 0 && hours.matches("[0-9]{1,9}");
@@ -88,6 +93,52 @@ public final class Quarantine {
         since(file),
         bytes(file),
         counted ? Long.parseLong(hours) : 0);
+  }
+
+  private static String reason(Path kept) {
+    try {
+      return new String(Files.readAllBytes(reasonFile(kept)), StandardCharsets.UTF_8).trim();
+    } catch (IOException e) {
+      return "nobody wrote down why";
+    }
+  }
+
+  /** The things here that had the name of {@code place}, the oldest first. */
+  public List<Path> formerly(Path place) throws IOException {
+    try (Stream<Path> all = Files.list(directory)) {
+      return all.filter(kept -> kept.toString().endsWith("-" + place.getFileName()))
+          .sorted()
+          .toList();
+    }
+  }
+
+  /**
+   * Deletes files of about so many bytes from a tree, but a limited number, and at last the tree.
+   */
+  public static void shrink(Path tree, long bytes) throws IOException {
+    Files.walkFileTree(
+        tree,
+        new SimpleFileVisitor<>() {
+          private long bytesLeft = bytes;
+          private int filesLeft = SHRINK_FILES_MAX;
+
+          @Override
+          public FileVisitResult visitFile(Path file, BasicFileAttributes found)
+              throws IOException {
+            bytesLeft -= found.size();
+            Files.delete(file);
+            return bytesLeft > 0 && --filesLeft > 0
+                ? FileVisitResult.CONTINUE
+                : FileVisitResult.TERMINATE;
+          }
+
+          @Override
+          public FileVisitResult postVisitDirectory(Path emptied, IOException failure)
+              throws IOException {
+            Files.delete(emptied);
+            return FileVisitResult.CONTINUE;
+          }
+        });
   }
 
   /** The time in the name; that of the last change if somebody else put it here. */
@@ -104,6 +155,8 @@ public final class Quarantine {
       for (Path file : (Iterable<Path>) files::iterator) {
         sum += Files.isRegularFile(file) ? Files.size(file) : 0;
       }
+    } catch (NoSuchFileException | UncheckedIOException e) {
+      // The tree is being shrunk, or a part of it cannot be read: the sum is too low.
     }
     return sum;
   }

@@ -1,18 +1,22 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.core.Outcome;
 import io.lockstep.storage.store.BlockMap.Run;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells a healing member what the objects of a family share. Reads stored maps while they may
- * change, so each answer is a hint. Immutable.
+ * Tells a healing member what the objects of a family, and of its clones, share. Reads stored maps
+ * while they may change, so each answer is a hint. Immutable.
  */
 public final class Relatives {
   /** Limit of relatives that one answer looks at. */
@@ -28,26 +32,105 @@ public final class Relatives {
   }
 
   /**
+   * The same inode for the families of all replicas that share layers: the eldest of the lowest
+   * set. 0 if the object's family shares none.
+   */
+  public static long kin(Layers layers, ObjectKey key) throws IOException {
+    BlockMap map = BlockMap.load(layers.db(), key);
+    List<Family> others = map == null ? List.of() : layers.linked().kinOf(map.family());
+    for (Family other : others) {
+      boolean lower = Long.compareUnsigned(other.set(), key.set()) < 0;
+      List<ObjectKey> first = layers.db().relatives(lower ? other : map.family(), 1);
+      if (!first.isEmpty()) {
+        return first.get(0).inode();
+      }
+    }
+    return 0;
+  }
+
+  /**
    * Which of the blocks [from, to) are shared with which lower inode. Bit 0 is block {@code from}.
    */
   public static Map<Long, BitSet> sharedBlocks(ReplicaDb db, ObjectKey key, long from, long to)
       throws IOException {
     Map<Long, BitSet> shared = new LinkedHashMap<>();
     BlockMap map = BlockMap.load(db, key);
+    if (map != null) {
+      matchElders(db, key, map, from, layers(map, from, to))
+          .forEach((elder, blocks) -> shared.put(elder.inode(), blocks));
+    }
+    return shared;
+  }
+
+  private static Map<ObjectKey, BitSet> matchElders(
+      ReplicaDb db, ObjectKey key, BlockMap map, long from, long[] unmatched) throws IOException {
+    Map<ObjectKey, BitSet> shared = new LinkedHashMap<>();
+    for (ObjectKey elder : elders(db, key, map.family())) {
+      long[] layers = layers(BlockMap.load(db, elder), from, from + unmatched.length);
+      match(unmatched, elder, layers, shared);
+    }
+    return shared;
+  }
+
+  /**
+   * The same. Blocks that no lower inode has are also looked for in other replicas.
+   *
+   * @param wanted chooses among the objects of other replicas
+   */
+  public static Map<ObjectKey, BitSet> sharedBlocks(
+      Layers layers, ObjectKey key, long from, long to, Predicate<ObjectKey> wanted)
+      throws IOException {
+    ReplicaDb db = layers.db();
+    BlockMap map = BlockMap.load(db, key);
     if (map == null) {
-      return shared;
+      return Map.of();
     }
     long[] unmatched = layers(map, from, to);
-    for (ObjectKey elder : elders(db, key, map.family())) {
-      long[] layers = layers(BlockMap.load(db, elder), from, to);
-      for (int i = 0; i < unmatched.length; i++) {
-        if (unmatched[i] != BlockMap.HOLE && unmatched[i] == layers[i]) {
-          shared.computeIfAbsent(elder.inode(), inode -> new BitSet()).set(i);
-          unmatched[i] = BlockMap.HOLE;
+    Map<ObjectKey, BitSet> shared = matchElders(db, key, map, from, unmatched);
+    Set<Long> linked = layers.linked().layersOf(map.family());
+    for (ObjectKey other : inOtherReplicas(layers, map.family(), wanted)) {
+      if (Arrays.stream(unmatched).noneMatch(linked::contains)) {
+        break;
+      }
+      match(unmatched, other, layers(BlockMap.load(db, other), from, to), shared);
+    }
+    return shared;
+  }
+
+  private static void match(
+      long[] unmatched, ObjectKey relative, long[] layers, Map<ObjectKey, BitSet> shared) {
+    for (int i = 0; i < unmatched.length; i++) {
+      if (unmatched[i] != BlockMap.HOLE && unmatched[i] == layers[i]) {
+        shared.computeIfAbsent(relative, key -> new BitSet()).set(i);
+        unmatched[i] = BlockMap.HOLE;
+      }
+    }
+  }
+
+  /** The stored checksum of each block, as {@link HealLoan#sumOf} has them. */
+  public static byte[] sums(ReplicaDb db, ObjectKey key, long from, long to)
+      throws IOException, Outcome {
+    BlockSums stored = new BlockSums(db, key, groups -> {});
+    ByteBuffer sums = ByteBuffer.allocate(Math.toIntExact(Integer.BYTES * (to - from)));
+    for (long block = from; block < to; block++) {
+      sums.putInt(stored.isKnown(block) ? stored.sum(block) : HealLoan.SUM_OF_ZEROS);
+    }
+    return sums.array();
+  }
+
+  /** Of a family with many objects, the original and an even choice of the copies. */
+  private static List<ObjectKey> inOtherReplicas(
+      Layers layers, Family family, Predicate<ObjectKey> wanted) throws IOException {
+    List<ObjectKey> others = new ArrayList<>();
+    for (Family other : layers.linked().kinOf(family)) {
+      if (others.size() < LOOKS_MAX && wanted.test(new ObjectKey(other.set(), 1))) {
+        List<ObjectKey> all = layers.db().relatives(other).stream().filter(wanted).toList();
+        for (int i = 0; i < all.size(); i += 1 + all.size() / (2 * LOOKS_MAX)) {
+          others.add(all.get(i));
         }
       }
     }
-    return shared;
+    return others;
   }
 
   /** The copies made just before this one, the newest first, and then the original. */

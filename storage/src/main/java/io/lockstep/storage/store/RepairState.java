@@ -173,6 +173,7 @@ public final class RepairState {
   /** Ends a repair under way, since it compared bytes that may be gone. */
   void onRenewed() {
     basis = null;
+    stamped = false;
     end();
   }
 

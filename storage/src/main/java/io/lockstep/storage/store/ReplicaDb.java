@@ -34,6 +34,7 @@ public final class ReplicaDb implements AutoCloseable {
   private static final byte RECORD_VERSION = 1;
   private static final int RECORD_BYTES = 1 + 1 + 1 + 3 * 8;
 
+  private final RowStore store;
   private final SharedRows rows;
   private volatile @Nullable String failure;
 
@@ -43,6 +44,7 @@ public final class ReplicaDb implements AutoCloseable {
   }
 
   public ReplicaDb(RowStore rows) {
+    this.store = rows;
     this.rows = new SharedRows(rows);
   }
 
@@ -178,6 +180,29 @@ public final class ReplicaDb implements AutoCloseable {
                   : decode(key, value);
           return consumer.onRow(key, marks);
         });
+  }
+
+  /**
+   * The highest inode that has a row in this set; 0 if none has. Rows can only be scanned upwards,
+   * so this bisects. It may miss rows that are added meanwhile.
+   */
+  public long highestInode(long set) throws IOException {
+    long found = 0;
+    long limit = -1;
+    while (found != limit) {
+      long middle = found + ((limit - found) >>> 1);
+      List<byte[]> above =
+          keys(
+              DbKeys.behindObject(DbKeys.MARKS, new ObjectKey(set, middle)),
+              DbKeys.behindObject(DbKeys.MARKS, new ObjectKey(set, limit)),
+              1);
+      if (above.isEmpty()) {
+        limit = middle;
+      } else {
+        found = DbKeys.inode(above.get(0));
+      }
+    }
+    return found;
   }
 
   /** Visits the objects of all sets after this one, as they were when the scan began. */
@@ -356,6 +381,21 @@ public final class ReplicaDb implements AutoCloseable {
           return true;
         });
     return values;
+  }
+
+  /** See {@link RowStore#damage}. */
+  public String damage() {
+    return store.damage();
+  }
+
+  /** Whether this run has left the database closed, because it is damaged (P36). */
+  public boolean isUnopened() {
+    return store instanceof NoRows;
+  }
+
+  /** See {@link RowStore#scrub}. */
+  public void scrub() {
+    store.scrub();
   }
 
   /** The failure that stopped the store, or null. */

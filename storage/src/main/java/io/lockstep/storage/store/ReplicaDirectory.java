@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -133,6 +134,30 @@ public final class ReplicaDirectory {
     }
   }
 
+  /**
+   * Writes the file that names a replica anew, if it is damaged or lost. The database has all that
+   * it says, and the checksums that would expose foreign objects.
+   */
+  public boolean tryMend(long set, long volume) throws IOException {
+    Path directory = directory(set);
+    if (!Files.isDirectory(directory.resolve("objects")) || !isNameless(directory)) {
+      return false;
+    }
+    DurableFiles.replace(directory.resolve("replica"), replicaFile(set, volume));
+    return true;
+  }
+
+  private static boolean isNameless(Path directory) {
+    try {
+      content(directory);
+      return false;
+    } catch (IOException e) {
+      return e instanceof NoSuchFileException;
+    } catch (Outcome e) {
+      return e.code() == ErrorCode.CORRUPT;
+    }
+  }
+
   /** Checks that the directory is complete and belongs to this daemon and set. */
   public void check(long set) throws Outcome {
     Path directory = directory(set);
@@ -155,8 +180,7 @@ public final class ReplicaDirectory {
   }
 
   private static ByteBuffer content(Path directory) throws IOException, Outcome {
-    Path file = directory.resolve("replica");
-    return Checksummed.content(Files.readAllBytes(file), KIND, VERSION, file.toString());
+    return Checksummed.read(directory.resolve("replica"), KIND, VERSION);
   }
 
   /** Lists the sets that have a directory. Entries with other names are added to {@code strays}. */

@@ -6,10 +6,14 @@ import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import jnr.ffi.LibraryLoader;
 
 /**
@@ -33,7 +37,7 @@ public final class ReplicaSpace {
 
   private static final int PAGE_OBJECTS = 256;
 
-  /** Up to this size, an object counts by its record, without a look at its file. */
+  /** Up to this size, a plain object counts by its record, without a look at its file. */
   private static final long SMALL_BYTES_MAX = 256 << 10;
 
   /** Loaded at first use. */
@@ -44,6 +48,7 @@ public final class ReplicaSpace {
   private final Layers layers;
   private final ReplicaDirectory directories;
   private final long set;
+  private final ArrayDeque<Family> linked;
   private long cursor;
   private long bytes;
 
@@ -51,6 +56,7 @@ public final class ReplicaSpace {
     this.layers = layers;
     this.directories = directories;
     this.set = set;
+    this.linked = new ArrayDeque<>(layers.linked().familiesIn(set));
   }
 
   public long bytes() {
@@ -59,6 +65,13 @@ public final class ReplicaSpace {
 
   /** Counts the next objects. Blocks. Returns true after the last one. */
   public boolean step() throws IOException, Outcome {
+    for (int i = 0; i < PAGE_OBJECTS && !linked.isEmpty(); i++) {
+      // The replica has changed, so it may share less with others.
+      findLinks(layers, linked.remove());
+    }
+    if (!linked.isEmpty()) {
+      return false;
+    }
     Map<ObjectKey, ObjectMarks> page = new LinkedHashMap<>();
     layers
         .db()
@@ -78,13 +91,36 @@ public final class ReplicaSpace {
 
   private void count(ObjectKey key, ObjectMarks marks) throws IOException {
     cursor = key.inode();
-    boolean small = marks.isSettled() && marks.size() <= SMALL_BYTES_MAX;
-    bytes += small ? Convert.wholeBlocks(marks.size()) : allocatedBytes(directories.object(key));
     BlockMap map = BlockMap.load(layers.db(), key);
+    boolean small = map == null && marks.isSettled() && marks.size() <= SMALL_BYTES_MAX;
+    bytes += small ? Convert.wholeBlocks(marks.size()) : allocatedBytes(directories.object(key));
     if (map != null && layers.db().relatives(map.family(), 1).contains(key)) {
       for (long layer : ReplicaDirectory.numbers(layers.directory(map.family()))) {
         bytes += allocatedBytes(layers.path(map.family(), layer));
       }
+    }
+  }
+
+  /** Brings {@link LinkedLayers} up to date for one family. Blocks. */
+  static void findLinks(Layers layers, Family family) {
+    Set<Long> gone = layers.linked().layersOf(family);
+    try {
+      boolean used = !layers.db().relatives(family, 1).isEmpty();
+      for (long layer : ReplicaDirectory.numbers(layers.directory(family))) {
+        if (used && layers.isLinked(family, layer)) {
+          Path file = layers.path(family, layer);
+          // A simulated disk has no blocks.
+          boolean real = file.getFileSystem() == FileSystems.getDefault();
+          layers.linked().add(family, layer, real ? allocatedBytes(file) : Files.size(file));
+          gone.remove(layer);
+        }
+      }
+      List<Family> kin = gone.isEmpty() ? List.of() : layers.linked().kinOf(family);
+      layers.linked().remove(family, gone);
+      // A layer that only one of them has now can get holes.
+      kin.forEach(layers::onReleased);
+    } catch (IOException e) {
+      // A sweep has deleted a layer meanwhile, or the disk fails. The former hints stay.
     }
   }
 

@@ -108,6 +108,7 @@ public final class ReplicaWalk implements AutoCloseable {
 
   private void onFamily(Family family, Page page) throws IOException {
     page.objects.addAll(layers.db().relatives(family));
+    ReplicaSpace.findLinks(layers, family);
     (layers.isUnknown(family) ? page.unknown : page.families).add(family);
   }
 

@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,6 +46,7 @@ public final class ReservedSpace {
   private @Nullable RangeSet loaded;
   private @Nullable Meanwhile meanwhile;
   private boolean unsynced;
+  private boolean guessedByMount;
 
   ReservedSpace(ObjectKey key, ObjectBacking backing, Layers layers) {
     this.key = key;
@@ -56,11 +58,24 @@ public final class ReservedSpace {
     return Regions.of(blocks().ranges());
   }
 
+  boolean overlaps(Range range) {
+    return blocks().bytesWithin(range) > 0;
+  }
+
   OccupiedBlocks occupied() {
     return new OccupiedBlocks(backing, layers, blocks());
   }
 
   /** Whether these ranges can be written without more space. */
+  public boolean needsNoSpace(List<Range> ranges, DiskSpace space) {
+    try {
+      return holds(ranges) && !(space.copiesOnWrite() && occupied().hasDataInHead(ranges));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Whether these ranges are reserved, and have blocks on the disk. */
   public boolean holds(List<Range> ranges) {
     try {
       return ranges.stream().allMatch(range -> blocks().gaps(range).isEmpty())
@@ -68,6 +83,18 @@ public final class ReservedSpace {
     } catch (IOException e) {
       return false;
     }
+  }
+
+  /** See {@link OccupiedBlocks#within}. Without an answer, the mount has to guess. */
+  public OptionalLong countForMount(List<Range> ranges, boolean quickly) {
+    OptionalLong bytes = occupied().within(ranges, quickly);
+    guessedByMount |= bytes.isEmpty();
+    return bytes;
+  }
+
+  /** Whether a mount's count of the occupied blocks needs the total to become right. */
+  public boolean isGuessedByMount() {
+    return guessedByMount;
   }
 
   /** How much space {@link #tryPreallocate} would take. */

@@ -50,9 +50,9 @@ final class Rewriting {
         for (Range part : backing.map() == null ? List.of(chunk) : backing.map().inHead(chunk)) {
           rewrite(open, part);
         }
-        if (chunk.end() == size && open instanceof LayeredFile layered) {
+        if (chunk.end() == size && backing.map() != null) {
           backing.onChanged();
-          layered.rewriteUnmappedEnd();
+          open.rewriteUnmappedEnd();
         }
       }
       return at;

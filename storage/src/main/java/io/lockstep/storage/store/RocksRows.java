@@ -49,8 +49,7 @@ public final class RocksRows implements RowStore {
   }
 
   /** Indexes and filters have the first right to half of it, so that a scan does not evict them. */
-  private final LRUCache cache =
-      new LRUCache(16 * MEBIBYTE, /* numShardBits= */ 2, /* strictCapacityLimit= */ false, 0.5);
+  private final LRUCache cache;
 
   /** The first write of each new object looks for rows that do not exist. */
   private final BloomFilter bloom = new BloomFilter(BLOOM_BITS_PER_KEY);
@@ -61,11 +60,18 @@ public final class RocksRows implements RowStore {
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
   private final RocksDB db;
   private final SyncedSequence synced;
+  final RocksWatch watch;
 
   @GuardedBy("lock")
   private boolean closed;
 
   public RocksRows(Path directory) throws IOException {
+    this(directory, 16 * MEBIBYTE);
+  }
+
+  /** Internal. */
+  public RocksRows(Path directory, long cacheBytes) throws IOException {
+    cache = new LRUCache(cacheBytes, /* numShardBits= */ 2, /* strictCapacityLimit= */ false, 0.5);
     options =
         new Options()
             .setCreateIfMissing(true)
@@ -85,10 +91,14 @@ public final class RocksRows implements RowStore {
             .setTableFormatConfig(tableFormat());
     RocksDB opened = null;
     try {
+      DamagedDatabase.tryTwice(() -> RocksFiles.checkHistory(directory, options));
       opened = RocksDB.open(options, directory.toString());
     } catch (RocksDBException e) {
       closeOptions();
-      throw new IOException(directory + " cannot be opened: " + e.getMessage(), e);
+      throw DamagedDatabase.orOther(directory + " cannot be opened", e);
+    } catch (IOException e) {
+      closeOptions();
+      throw e;
     }
     db = opened;
     try {
@@ -98,6 +108,7 @@ public final class RocksRows implements RowStore {
       closeOptions();
       throw e;
     }
+    watch = new RocksWatch(directory, db, options, synced);
   }
 
   /** Indexes and filters grow with the rows, so they share the cache, in pieces of one block. */
@@ -200,7 +211,12 @@ public final class RocksRows implements RowStore {
         synced.onSynced(before + changes.count());
       }
     } catch (RocksDBException e) {
-      throw new IOException("the database cannot be written: " + e.getMessage(), e);
+      IOException failure = DamagedDatabase.orOther("the database cannot be written", e);
+      if (failure.getMessage().contains(".sst") || DamagedDatabase.isCorruption(e)) {
+        // A compaction may have met damage. The run ends now, and must know whether that was so.
+        watch.confirm(failure.getMessage());
+      }
+      throw failure;
     } finally {
       lock.readLock().unlock();
     }
@@ -213,7 +229,7 @@ public final class RocksRows implements RowStore {
       checkOpen();
       return db.get(key);
     } catch (RocksDBException e) {
-      throw new IOException("the database cannot be read: " + e.getMessage(), e);
+      throw onFailedRead(e);
     } finally {
       lock.readLock().unlock();
     }
@@ -233,10 +249,28 @@ public final class RocksRows implements RowStore {
         rows.status();
       }
     } catch (RocksDBException e) {
-      throw new IOException("the database cannot be read: " + e.getMessage(), e);
+      throw onFailedRead(e);
     } finally {
       lock.readLock().unlock();
     }
+  }
+
+  private IOException onFailedRead(RocksDBException cause) {
+    IOException failure = DamagedDatabase.orOther("the database cannot be read", cause);
+    if (failure instanceof DamagedDatabase) {
+      watch.suspect(failure.getMessage());
+    }
+    return failure;
+  }
+
+  @Override
+  public String damage() {
+    return watch.damage();
+  }
+
+  @Override
+  public void scrub() {
+    watch.suspect("");
   }
 
   @GuardedBy("lock")
@@ -248,12 +282,14 @@ public final class RocksRows implements RowStore {
 
   @Override
   public void close() {
+    watch.close();
     lock.writeLock().lock();
     try {
       if (!closed) {
         closed = true;
         db.close();
         closeOptions();
+        synced.sync();
         synced.close();
       }
     } finally {

@@ -49,6 +49,14 @@ public interface RowStore extends AutoCloseable {
   /** Visits {@code from <= key < to} in order of key, as the rows were when it began. */
   void scan(byte[] from, byte[] to, Visitor visitor) throws IOException, Outcome;
 
+  /** The damage that the store has found in its files; empty = none. */
+  default String damage() {
+    return "";
+  }
+
+  /** Begins to check all files, in the background. */
+  default void scrub() {}
+
   @Override
   void close();
 }

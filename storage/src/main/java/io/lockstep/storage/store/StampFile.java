@@ -4,7 +4,6 @@ import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.message.StoredStamp;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
@@ -30,8 +29,7 @@ public final class StampFile {
   /** Without a sound file, the directory counts as older than every stamp. */
   public StoredStamp read() throws IOException {
     try {
-      return StoredStamp.parseFrom(
-          Checksummed.content(Files.readAllBytes(file), KIND, VERSION, file.toString()));
+      return StoredStamp.parseFrom(Checksummed.read(file, KIND, VERSION));
     } catch (NoSuchFileException | Outcome unusable) {
       return StoredStamp.getDefaultInstance();
     }

@@ -9,6 +9,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
+import io.lockstep.wire.HostPort;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
@@ -140,7 +141,7 @@ public final class StorageDirectory implements AutoCloseable {
       cluster = cluster == 0 ? expectedCluster : cluster;
       DurableFiles.replace(identity, identityFile(cluster, daemon, level));
     }
-    long incarnation = lastIncarnation(root) + 1;
+    long incarnation = lastIncarnation(root, level) + 1;
     storeIncarnation(root, incarnation);
     return new StorageDirectory(root, held, daemon, cluster, incarnation, level);
   }
@@ -153,11 +154,7 @@ public final class StorageDirectory implements AutoCloseable {
   }
 
   private static ByteBuffer identity(Path file) throws IOException, Outcome {
-    return Checksummed.content(
-        Files.readAllBytes(file),
-        IDENTITY_KIND,
-        FeatureLevel.HIGHEST + ABOVE_LEVEL,
-        file.toString());
+    return Checksummed.read(file, IDENTITY_KIND, FeatureLevel.HIGHEST + ABOVE_LEVEL);
   }
 
   /** The cluster that a data directory belongs to; 0 if it has not joined one yet. */
@@ -204,13 +201,20 @@ public final class StorageDirectory implements AutoCloseable {
             + ": use another directory or the right master");
   }
 
-  private static long lastIncarnation(Path root) throws IOException, Outcome {
+  private static long lastIncarnation(Path root, int level) throws IOException, Outcome {
     Path file = root.resolve(INCARNATION);
     if (!Files.exists(file)) {
       return 0;
     }
-    return Checksummed.content(Files.readAllBytes(file), INCARNATION_KIND, VERSION, file.toString())
-        .getLong();
+    try {
+      return Checksummed.read(file, INCARNATION_KIND, VERSION).getLong();
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.CORRUPT || level < FeatureLevel.FOURTH) {
+        throw e;
+      }
+      // The master takes the directory for an old copy, and tells it the number (P30).
+      return 0;
+    }
   }
 
   private static byte[] identityFile(long cluster, UUID daemon, int level) {
@@ -229,10 +233,26 @@ public final class StorageDirectory implements AutoCloseable {
     return root;
   }
 
+  public Path database() {
+    return root.resolve("db");
+  }
+
   /** The addresses of masters, host:port, that {@link #keepMasters} stored; none = never. */
   public static List<String> mastersOf(Path root) throws IOException {
     Path file = root.resolve(MASTERS);
-    return Files.exists(file) ? Files.readAllLines(file) : List.of();
+    try {
+      String text = Files.exists(file) ? new String(Files.readAllBytes(file), UTF_8) : "";
+      // A line without its end is torn. The next heartbeat brings all addresses again.
+      return text.substring(0, text.lastIndexOf('\n') + 1)
+          .lines()
+          .filter(line -> line.matches("\\p{Graph}+") && HostPort.parse(line) != null)
+          .toList();
+    } catch (IOException e) {
+      if (DamagedDatabase.isUnreadable(e)) {
+        return List.of();
+      }
+      throw e;
+    }
   }
 
   /** Stores the addresses of all masters, so that the next run finds one after they have moved. */

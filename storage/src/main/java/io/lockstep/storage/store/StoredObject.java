@@ -94,6 +94,16 @@ public final class StoredObject {
     }
 
     @Override
+    public void onUnreadable(long block) {
+      table.onCorrupt(key, block);
+    }
+
+    @Override
+    public BufferPool buffers() {
+      return table.buffers();
+    }
+
+    @Override
     public void onFailed(IOException failure) {
       table.onFailed(failure);
     }
@@ -398,10 +408,7 @@ public final class StoredObject {
       long at = from;
       while (at < end) {
         int count = (int) Math.min(end - at, ZERO_CHUNK - at % BLOCK);
-        chunk.clear().limit(count);
-        open.read(chunk, at);
-        chunk.flip();
-        if (chunk.mismatch(ZEROS.duplicate().limit(chunk.remaining())) >= 0) {
+        if (!checks.areSoundZeros(open, chunk.clear().limit(count), at)) {
           write(at, new ByteBuffer[] {ZEROS.duplicate().limit(count)});
           if (backing.map() != null) {
             // Zeros in place of shared blocks would need new space.
@@ -493,6 +500,13 @@ public final class StoredObject {
 
   /** Reads from {@code offset}, fewer bytes at the object's end. CORRUPT if a block is bad. */
   public Payload read(long offset, int length) throws Outcome {
+    return read(offset, length, /* waits= */ true);
+  }
+
+  /**
+   * The same. Unless it {@code waits} for the disk, it returns null for bytes that are not cached.
+   */
+  public @Nullable Payload read(long offset, int length, boolean waits) throws Outcome {
     checkReadable();
     long end = Math.min(offset + length, backing.size());
     if (offset >= end) {
@@ -504,7 +518,9 @@ public final class StoredObject {
     boolean given = false;
     try {
       buffer.limit((int) (Math.min(backing.size(), from + whole) - from));
-      backing.bytes().read(buffer, from);
+      if (!tryRead(buffer, from, waits)) {
+        return null;
+      }
       if (buffer.hasRemaining()) {
         throw cutOff(from + buffer.position());
       }
@@ -522,6 +538,31 @@ public final class StoredObject {
       if (!given) {
         table.buffers().give(buffer);
       }
+    }
+  }
+
+  private boolean tryRead(ByteBuffer target, long offset, boolean waits)
+      throws IOException, Outcome {
+    if (waits) {
+      backing.bytes().read(target, offset);
+    }
+    return waits || backing.bytes().tryReadCached(target, offset, table.cachedReads());
+  }
+
+  /** Looks at a block of a file. Damage of other kinds is left to the next read or change. */
+  public BlockState blockState(long block, boolean waits) {
+    long length = Math.min(BLOCK, backing.size() - block * BLOCK);
+    if (length <= 0 || backing.inline() != null) {
+      return BlockState.SOUND;
+    }
+    ByteBuffer bytes = table.blockBuffer().clear().limit((int) length);
+    try {
+      if (!tryRead(bytes, block * BLOCK, waits)) {
+        return BlockState.NOT_CACHED;
+      }
+      return checks.isWrong(block, bytes.flip()) ? BlockState.WRONG : BlockState.SOUND;
+    } catch (IOException | Outcome e) {
+      return e instanceof BadSector ? BlockState.UNREADABLE : BlockState.SOUND;
     }
   }
 
@@ -651,6 +692,10 @@ public final class StoredObject {
 
   ObjectBacking backing() {
     return backing;
+  }
+
+  ReplicaDb db() {
+    return table.db();
   }
 
   BlockSums sums() {

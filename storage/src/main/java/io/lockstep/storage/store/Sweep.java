@@ -14,4 +14,9 @@ public interface Sweep {
 
   /** Whether something has stayed that a later sweep may free, though nothing announces it. */
   boolean hasSpared();
+
+  /** Whether it has met a map that may be worth a search for {@link Scatter}. */
+  default boolean hasSeenScatter() {
+    return false;
+  }
 }

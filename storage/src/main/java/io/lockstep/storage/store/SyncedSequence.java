@@ -1,5 +1,6 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Outcome;
 import java.io.Closeable;
 import java.io.IOException;
@@ -8,6 +9,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.OptionalLong;
 
 /**
  * Notices that RocksDB has lost changes that were durable. RocksDB takes a damaged or cut log for
@@ -15,7 +17,8 @@ import java.nio.file.StandardOpenOption;
  * what others have missed, and take its own files for foreign ones.
  *
  * <p>So a file beside the log has the sequence number of a change that was synced. The file itself
- * is never synced: after a loss of power it may be behind the database, but never ahead of it.
+ * is synced once a second, and no commit waits for that. After a loss of power it may be that far
+ * behind the database, but never ahead of it.
  *
  * <pre>
  * SYNCED: kind "STSQ", version 1, u64 sequence number; see {@link Checksummed}
@@ -29,6 +32,7 @@ final class SyncedSequence implements Closeable {
   private static final int VERSION = 1;
 
   private final FileChannel file;
+  private volatile boolean unsynced;
 
   private SyncedSequence(FileChannel file) {
     this.file = file;
@@ -41,39 +45,60 @@ final class SyncedSequence implements Closeable {
    */
   static SyncedSequence open(Path directory, long recovered) throws IOException {
     Path path = directory.resolve(NAME);
-    long synced = read(path);
-    if (recovered < synced) {
-      throw new IOException(
-          String.format(
-              "%s is damaged: it has %d changes, but %d were durable. Move all of %s aside, start"
-                  + " the daemon, and rebuild it as lockstep heal status says. If it has the only"
-                  + " replica of a volume, delete %s to go on without the lost changes."
-                  + " The newest files may then be outdated, empty or unreadable, or end in zeros."
-                  + " Small ones are not in quarantine. Check the volume, move the files that it"
-                  + " names aside, and restore them from a backup",
-              directory, recovered, synced, directory.getParent(), path));
+    OptionalLong synced = read(directory);
+    if (recovered < synced.orElse(0)) {
+      throw lost(directory, recovered, synced.orElse(0));
     }
-    return new SyncedSequence(
-        FileChannel.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE));
+    if (synced.orElse(0) == 0) {
+      DurableFiles.replace(path, encode(0));
+    }
+    return new SyncedSequence(FileChannel.open(path, StandardOpenOption.WRITE));
   }
 
-  /** 0 if the file is missing or torn, which says nothing about the database. */
-  private static long read(Path path) throws IOException {
+  static DamagedDatabase lost(Path directory, long found, Object synced) {
+    return new DamagedDatabase(
+        String.format(
+            "%s has %d changes, but %s were durable%nIf no other replica is left, delete %s and restart the daemon."
+                + " The newest files may then be outdated, empty or unreadable, or end in zeros."
+                + " Small ones are not in quarantine. Check the volume, move the files that it"
+                + " names aside, and restore them from a backup",
+            directory, found, synced, directory.resolve(NAME)));
+  }
+
+  /** 0 if the file is missing, and empty if it is damaged. */
+  static OptionalLong read(Path directory) throws IOException {
+    Path path = directory.resolve(NAME);
     if (!Files.exists(path)) {
-      return 0;
+      return OptionalLong.of(0);
     }
     try {
-      return Checksummed.content(Files.readAllBytes(path), KIND, VERSION, NAME).getLong();
-    } catch (Outcome torn) {
-      return 0;
+      return OptionalLong.of(Checksummed.read(path, KIND, VERSION).getLong());
+    } catch (Outcome damaged) {
+      return OptionalLong.empty();
+    }
+  }
+
+  private static byte[] encode(long sequence) {
+    return Checksummed.file(
+        KIND, VERSION, ByteBuffer.allocate(Long.BYTES).putLong(sequence).array());
+  }
+
+  void sync() {
+    if (unsynced) {
+      unsynced = false;
+      try {
+        file.force(false);
+      } catch (IOException e) {
+        unsynced = true;
+      }
     }
   }
 
   /** The change with this number is durable, and so are all before it. */
   void onSynced(long sequence) {
-    byte[] content = ByteBuffer.allocate(Long.BYTES).putLong(sequence).array();
     try {
-      file.write(ByteBuffer.wrap(Checksummed.file(KIND, VERSION, content)), 0);
+      file.write(ByteBuffer.wrap(encode(sequence)), 0);
+      unsynced = true;
     } catch (IOException e) {
       // The change is durable, and the file may be behind: a full disk must not stop the database.
     }

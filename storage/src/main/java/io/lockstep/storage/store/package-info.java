@@ -14,6 +14,7 @@
  * DIR/lock                   held while the daemon runs
  * DIR/db/                    RocksDB
  * DIR/db/SYNCED              kind, version, how many changes RocksDB has synced at least
+ * DIR/db/DAMAGED             what an earlier run has found: see DamageNote
  * DIR/replicas/SET/replica   kind, version, set, volume, daemon
  * DIR/replicas/SET/objects/XX/INODE.0      bytes of the head layer; XX = last byte of INODE
  * DIR/replicas/SET/layers/FAMILY/LAYER     a former head, whose blocks several objects may share;

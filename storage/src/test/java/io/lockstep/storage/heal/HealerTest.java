@@ -159,6 +159,64 @@ class HealerTest {
   }
 
   @Test
+  void smallObjectsTakeEachStepThatFlushesTogether() {
+    Healer healer = new Healer(List.of(1, 2), Healer.ALL, () -> false, () -> 3);
+    List<Found> page = LongStream.range(10, 14).mapToObj(inode -> pending(inode, 5)).toList();
+    assertThat(listed(healer, healer.onStart(), page, List.of(), List.of())).hasSize(3);
+
+    SourceState empty = found(true, false, 0, TOKEN);
+    SourceState grown = found(true, false, Wave.OBJECT_BYTES_MAX + 1, TOKEN);
+    assertThat(healer.onStat(1, ErrorCode.OK, empty)).isEmpty();
+    assertThat(healer.onStat(2, ErrorCode.OK, grown)).hasSize(1);
+    assertThat(healer.onStat(3, ErrorCode.OK, empty)).hasOnlyElementsOfType(Begin.class).hasSize(2);
+
+    assertThat(healer.onDone(1, ErrorCode.OK)).isEmpty();
+    assertThat(healer.onDone(3, ErrorCode.NO_SPACE))
+        .as("a failed repair holds up no other")
+        .containsExactly(new SyncLocal(10, 1));
+    healer.onDone(1, ErrorCode.OK);
+    healer.onDone(1, ErrorCode.OK);
+    assertThat(healer.onDone(1, ErrorCode.OK)).containsExactly(new StatSource(13, 4, inOrder(13)));
+  }
+
+  /** An old copy may have objects above all those of its sources (P30). */
+  @Test
+  void firstSweepEndsAtTheHighestInodeOfAllReplicas() {
+    Healer healer = new Healer(List.of(1, 2), 0);
+    List<HealEffect> lists = healer.onStart();
+    healer.onHighest(1, 10);
+    healer.onHighest(2, 10);
+    healer.onHighest(3, 11);
+    List<Found> sources = List.of(pending(10, 0), pending(12, 0));
+
+    assertThat(listed(healer, lists, sources, sources, List.of(pending(11, 0), pending(12, 0))))
+        .containsExactly(new StatSource(10, 1, inOrder(10)), new StatSource(11, 2, inOrder(11)));
+  }
+
+  @Test
+  void firstSweepHasNoEndIfASourceTellsNone() {
+    Healer healer = new Healer(List.of(1, 2), 0);
+    List<HealEffect> lists = healer.onStart();
+    healer.onHighest(1, 10);
+    healer.onHighest(3, 10);
+
+    assertThat(listed(healer, lists, List.of(), List.of(pending(12, 0)), List.of()))
+        .containsExactly(new StatSource(12, 1, inOrder(12)));
+  }
+
+  @Test
+  void pendingMarkAboveTheHighestInodeIsHealedByTheNextSweep() {
+    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    List<HealEffect> effects = healer.onStart();
+    List.of(1, 2, 3).forEach(member -> healer.onHighest(member, 10));
+    for (int sweep = 0; sweep < 2; sweep++) {
+      effects = listed(healer, effects, List.of(pending(12, 5)), List.of(), List.of());
+    }
+
+    assertThat(effects).containsExactly(new StatSource(12, 1, inOrder(12)));
+  }
+
+  @Test
   void memberThatDoesNotListStopsTheSweep() {
     Healer healer = new Healer(List.of(1, 2), Healer.ALL);
     List<HealEffect> lists = healer.onStart();

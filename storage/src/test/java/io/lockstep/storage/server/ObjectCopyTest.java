@@ -8,7 +8,9 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.CloneObject;
+import io.lockstep.wire.message.CopyObjects;
 import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SettleObject;
 import java.util.List;
@@ -24,6 +26,52 @@ class ObjectCopyTest extends StorageCase {
     Request.Builder request = settle(cluster, KEPT, token, source);
     request.getSettleObjectBuilder().setFromInode(FILE);
     return request;
+  }
+
+  private static CopyObjects.Builder smallCopies(TestCluster cluster) {
+    long epoch = cluster.config().getEpoch();
+    return CopyObjects.newBuilder()
+        .setSet(TestCluster.SET)
+        .setEpoch(epoch)
+        .setFromSet(TestCluster.SET)
+        .setFromEpoch(epoch)
+        .setToken(Convert.message(NEXT));
+  }
+
+  private static List<Long> failuresOf(TestCluster cluster, CopyObjects.Builder copies)
+      throws Exception {
+    Reply reply = ok(cluster.call(1, Request.newBuilder().setCopyObjects(copies))).reply();
+    return reply.getSyncObjects().getFailuresList().stream().map(each -> each.getInode()).toList();
+  }
+
+  @Test
+  void oneCallCopiesAllSmallObjectsThatItCan() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 1).start()) {
+      byte[] sparse = new byte[50_000];
+      sparse[20_000] = 1;
+      List<byte[]> sources =
+          List.of(filled(1, 100), filled(2, 100_000), sparse, new byte[9], filled(3, 300_000));
+      CopyObjects.Builder copies = smallCopies(cluster);
+      for (int i = 0; i < sources.size(); i++) {
+        cluster.writeAll(10 + i, LEASE, 1, 0, sources.get(i));
+        cluster.clearAll(10 + i, LEASE, 1);
+        copies.addItemsBuilder().setFrom(10 + i).setTo(20 + i).setSize(sources.get(i).length);
+      }
+      ok(cluster.call(1, delete(cluster, 27, NEXT)));
+      copies.addItemsBuilder().setFrom(10).setTo(25).setSize(99);
+      copies.addItemsBuilder().setFrom(9).setTo(26).setSize(100);
+      copies.addItemsBuilder().setFrom(10).setTo(27).setSize(100);
+
+      assertThat(failuresOf(cluster, copies))
+          .as("too large, of another size, without a source, deleted")
+          .containsExactly(24L, 25L, 26L, 27L);
+      assertThat(cluster.marks(1, 0).getObjectsList()).isEmpty();
+      for (int i = 0; i < 4; i++) {
+        assertThat(ok(cluster.read(1, 20 + i, 0, MIB)).bytes()).isEqualTo(sources.get(i));
+      }
+      assertThat(cluster.stat(1, 22).getAllocated()).as("zeros are holes").isLessThan(20_000);
+      assertThat(failuresOf(cluster, copies)).as("a repeat").hasSize(copies.getItemsCount());
+    }
   }
 
   @Test

@@ -155,6 +155,73 @@ class LayersTest {
     assertThat(Arrays.mismatch(object.read(offset, length).toByteArray(), expected)).isNegative();
   }
 
+  /** Every tenth block is in the head, and the others are frozen. */
+  private void scatter(StoredObject keeper) throws Exception {
+    copyTo(keeper);
+    for (int block = 0; block < MIB / BLOCK; block += 10) {
+      write((long) block * BLOCK, 2, BLOCK);
+    }
+    sync(file);
+  }
+
+  /** Returns the runs of the file afterwards. */
+  private int relocate() throws Exception {
+    try (GrowingLayer layer = new GrowingLayer(layers, file.backing().map().family())) {
+      Relocation relocation = new Relocation(layer, Scatter.find(layers, file.key(), 0).linked());
+      relocation.read(file, 0);
+      if (!relocation.isEmpty()) {
+        relocation.write();
+        for (ObjectKey key : relocation.relatives()) {
+          assertThat(relocation.trySwitch(table.object(key))).isTrue();
+        }
+      }
+    }
+    sweep();
+    return file.backing().map().runs(0, MIB / BLOCK).size();
+  }
+
+  @Test
+  void relocationKeepsHolesZerosAndTimeAndNeedsNoMoreRoom() throws Exception {
+    file.punch(BLOCK, 5 * BLOCK);
+    write(6 * BLOCK, 0, BLOCK);
+    scatter(newObject());
+    FileTime modified = FileTime.fromMillis(1_000_000);
+    Files.setLastModifiedTime(file.backing().path(), modified);
+    byte[] bytes = file.read(0, MIB).toByteArray();
+    long usedBefore = usedByFamily();
+
+    assertThat(relocate()).isOne();
+
+    assertThat(file.read(0, MIB).toByteArray()).isEqualTo(bytes);
+    assertThat(file.allocatedBytes()).isEqualTo(MIB - 4 * BLOCK);
+    assertThat(usedByFamily()).isEqualTo(usedBefore);
+    assertThat(Files.getLastModifiedTime(file.backing().path())).isEqualTo(modified);
+  }
+
+  private long usedByFamily() throws IOException {
+    long bytes = used(file.backing().path());
+    for (Path layer : frozen()) {
+      bytes += used(layer);
+    }
+    return bytes;
+  }
+
+  @Test
+  void relocationLeavesReservedBlocksInTheHead() throws Exception {
+    scatter(newObject());
+    file.reservation().reserve(new Range(0, MIB));
+    sync(file);
+
+    assertThat(relocate()).isGreaterThan(50);
+  }
+
+  @Test
+  void relocationLeavesTheBlocksThatACloneShares() throws Exception {
+    scatter(inOtherReplica());
+
+    assertThat(relocate()).isGreaterThan(50);
+  }
+
   @Test
   void layerOfTwoReplicasGetsHolesOnlyWhenOneIsLeft() throws Exception {
     StoredObject clone = copyTo(inOtherReplica());

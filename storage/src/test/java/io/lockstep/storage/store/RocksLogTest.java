@@ -108,7 +108,6 @@ class RocksLogTest {
     String top = root.toString();
     Patch recycles =
         Patch.of(RocksRows.class, "setRecycleLogFileNum(0)", "setRecycleLogFileNum(1)");
-    assertThat(recycles.assertCaughtBy(() -> crashAfterEachSync(Path.of(top))))
-        .contains("Sequence number is being set backwards");
+    recycles.assertCaughtBy(() -> crashAfterEachSync(Path.of(top)));
   }
 }

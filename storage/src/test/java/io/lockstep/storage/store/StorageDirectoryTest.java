@@ -71,6 +71,8 @@ class StorageDirectoryTest {
     byte[] newer = bytes.clone();
     newer[9] = FeatureLevel.HIGHEST + 2;
     Files.write(identity, newer);
+    refused(() -> open(0, null), ErrorCode.CORRUPT, "wrong checksum");
+    Files.write(identity, Checksummed.file("STID", FeatureLevel.HIGHEST + 2, new byte[24]));
     refused(() -> open(0, null), ErrorCode.WRONG_VERSION, "use a newer Lockstep");
     byte[] flipped = bytes.clone();
     flipped[15] ^= 1;

@@ -3,9 +3,11 @@ package io.lockstep.storage.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkRules;
@@ -79,6 +81,25 @@ class StoredObjectTest {
 
   private StoredObject object() throws IOException, Outcome {
     return table.object(KEY);
+  }
+
+  /** Like ZFS, tmpfs has no FIEMAP. */
+  @Test
+  void onlyAnUnansweredCountMakesTheTotalNecessary() throws Exception {
+    Path memory = Files.createTempDirectory(Path.of("/dev/shm"), "lockstep");
+    try {
+      reopen(memory);
+      directories.ensure(7, 1, 0);
+      write(1, 0, new byte[BLOCK]);
+      ReservedSpace space = object().reservation();
+      assertThat(space.countForMount(List.of(Range.ALL), /* quickly= */ false)).hasValue(BLOCK);
+      assertThat(space.isGuessedByMount()).isFalse();
+      assertThat(space.countForMount(List.of(Range.ALL), /* quickly= */ true)).isEmpty();
+      assertThat(space.isGuessedByMount()).isTrue();
+    } finally {
+      reopen(root);
+      DurableFiles.deleteTree(memory);
+    }
   }
 
   /** Writes as a disk agent does: first the mark, durable, then the bytes. */
@@ -304,7 +325,7 @@ class StoredObjectTest {
       @Override
       public void read(ByteBuffer target, long offset) throws IOException {
         if (offset < to * BLOCK && offset + target.remaining() > from * BLOCK) {
-          throw new IOException("Input/output error");
+          throw new BadSector(from);
         }
         sound.read(target, offset);
       }
@@ -322,13 +343,20 @@ class StoredObjectTest {
   }
 
   @Test
-  void badSectorIsAWrongBlockAndADeadDiskIsAFailure() throws Exception {
+  void badSectorsAreWrongBlocks() throws Exception {
     object().write(0, new ByteBuffer[] {ByteBuffer.allocate(4 * BLOCK)});
     BlockChecks checks =
         new BlockChecks(KEY, object().sums(), table.buffers(), table.blockBuffer(), block -> {});
     assertThat(checks.wrong(unreadable(2, 3), 0, 4 * BLOCK)).containsExactly(2L);
-    assertThatThrownBy(() -> checks.wrong(unreadable(0, 4), 0, 4 * BLOCK))
-        .hasMessage("Input/output error");
+    assertThat(checks.wrong(unreadable(0, 4), 0, 4 * BLOCK)).containsExactly(0L, 1L, 2L, 3L);
+  }
+
+  @Test
+  void zeroingRenewsTheChecksumOfABlockThatTheDiskHasZeroed() throws Exception {
+    object().write(0, new ByteBuffer[] {ByteBuffer.allocate(BLOCK).put(0, (byte) 1)});
+    object().backing().bytes().write(ByteBuffer.allocate(BLOCK), 0);
+    object().zero(0, BLOCK);
+    assertThat(object().audit().wrongBlocks(0, 1)).isEmpty();
   }
 
   @Test

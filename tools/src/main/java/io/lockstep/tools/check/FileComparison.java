@@ -105,7 +105,8 @@ final class FileComparison {
     }
     List<HashObjectReply> answers = new ArrayList<>();
     for (int i = 0; i < asked.size(); i++) {
-      answers.add(members.get(i).await(asked.get(i)));
+      MemberView member = members.get(i);
+      answers.add(member.await(asked.get(i), () -> member.hash(inode, offset, BLOCKS_MAX)));
     }
     return answers;
   }

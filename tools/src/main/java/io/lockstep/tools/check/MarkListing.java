@@ -5,21 +5,23 @@ import io.lockstep.core.Token;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.FileNames;
 import io.lockstep.wire.Convert;
-import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.SetConfigMessage;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /**
  * Lists the objects with marks on the members of a replica set. Marks show what a post-op, a
  * settler or a heal still has to do. Confined to its caller.
  */
 public final class MarkListing {
+  private static final int PART_OBJECTS = 1_000;
+  private static final Comparator<MarkedObject> ORDER =
+      Comparator.comparingLong(MarkedObject::inode).thenComparing(MarkedObject::member);
+
   private final AdminConnection connection;
   private final SetConfigMessage config;
   private final List<String> unasked = new ArrayList<>();
@@ -29,11 +31,19 @@ public final class MarkListing {
     this.config = config;
   }
 
-  private record Marked(MemberView member, ObjectState state) {}
-
   /** The marked objects of all members that answer, ordered by inode, then member. */
   public List<MarkedObject> list() throws Outcome {
-    List<Marked> found = new ArrayList<>();
+    List<MarkedObject> all = new ArrayList<>();
+    listInParts(all::addAll);
+    return all.stream().sorted(ORDER).toList();
+  }
+
+  /**
+   * Internal. The same in bounded memory. The segments of a large file are beside it only within a
+   * part.
+   */
+  public void listInParts(Consumer<List<MarkedObject>> onPart) throws Outcome {
+    MarkMerge<MemberView> merge = new MarkMerge<>(failure -> unasked.add(failure.getMessage()));
     for (MemberMessage member : config.getMembersList()) {
       if (member.getAddress().isEmpty()) {
         unasked.add(MemberView.name(member) + " is away");
@@ -41,18 +51,19 @@ public final class MarkListing {
       }
       MemberView view =
           new MemberView(member, config.getSet(), connection.peer(member.getAddress()));
-      try {
-        marked(view).values().forEach(state -> found.add(new Marked(view, state)));
-      } catch (Outcome e) {
-        unasked.add(e.getMessage());
-      }
+      merge.add(view, lists(view));
     }
-    FileNames names =
-        FileNames.of(connection, found.stream().map(each -> each.state().getInode()).toList());
-    return found.stream()
-        .map(each -> object(each.member(), each.state(), names))
-        .sorted(Comparator.comparingLong(MarkedObject::inode).thenComparing(MarkedObject::member))
-        .toList();
+    List<MarkMerge.Marked<MemberView>> part = merge.next(PART_OBJECTS);
+    while (!part.isEmpty()) {
+      FileNames names =
+          FileNames.of(connection, part.stream().map(each -> each.state().getInode()).toList());
+      onPart.accept(
+          part.stream()
+              .map(each -> object(each.member(), each.state(), names))
+              .sorted(ORDER)
+              .toList());
+      part = merge.next(PART_OBJECTS);
+    }
   }
 
   /** The members that did not answer, each with the reason. */
@@ -60,22 +71,12 @@ public final class MarkListing {
     return List.copyOf(unasked);
   }
 
-  /** Asks once for each member of the set: an answer has pending marks about one member only. */
-  private Map<Long, ObjectState> marked(MemberView view) throws Outcome {
-    Map<Long, ObjectState> marked = new TreeMap<>();
-    for (MemberMessage about : config.getMembersList()) {
-      long cursor = 0;
-      boolean end = false;
-      while (!end) {
-        ListMarksReply page = view.marks(config.getEpoch(), about.getId(), cursor);
-        for (ObjectState state : page.getObjectsList()) {
-          cursor = state.getInode();
-          marked.put(cursor, state);
-        }
-        end = page.getEnd() || page.getObjectsCount() == 0;
-      }
-    }
-    return marked;
+  /** One for each member of the set: an answer has pending marks about one member only. */
+  private List<MarkMerge.Pages> lists(MemberView view) {
+    return config.getMembersList().stream()
+        .<MarkMerge.Pages>map(
+            about -> cursor -> view.marks(config.getEpoch(), about.getId(), cursor))
+        .toList();
   }
 
   private MarkedObject object(MemberView view, ObjectState state, FileNames names) {

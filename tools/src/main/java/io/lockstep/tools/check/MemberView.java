@@ -17,10 +17,14 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.StatObject;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 
 /** Sends the requests of a check to one member of a replica set. Confined to its caller. */
 final class MemberView {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(30);
+  private static final long MEND_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final int MEND_PAUSES_MAX = 6;
 
   private final int id;
   private final String name;
@@ -71,9 +75,16 @@ final class MemberView {
     return PendingReply.of(peer, Request.newBuilder().setHashObject(hash).build(), ASK_NS);
   }
 
-  /** The answer to {@link #hash}. A missing object has no size and no blocks. */
-  HashObjectReply await(PendingReply pending) throws Outcome {
+  /**
+   * The answer to {@link #hash}. A missing object has no size and no blocks. A member mends the bad
+   * sectors that it meets, so it is asked {@code again} for a while.
+   */
+  HashObjectReply await(PendingReply pending, Supplier<PendingReply> again) throws Outcome {
     Reply reply = pending.await();
+    for (int i = 0; i < MEND_PAUSES_MAX && Replies.code(reply) == ErrorCode.IO_ERROR; i++) {
+      LockSupport.parkNanos(MEND_PAUSE_NS << i);
+      reply = again.get().await();
+    }
     if (Replies.code(reply) == ErrorCode.NOT_FOUND) {
       return HashObjectReply.getDefaultInstance();
     }

@@ -174,13 +174,14 @@ final class ClusterCommand extends CommandGroup {
     }
 
     private static Table volumes(List<VolumeRow> rows) {
-      Table table = new Table("VOLUME", "STATE", "FILES", "SIZE", "MEMBERS");
+      Table table = new Table("VOLUME", "STATE", "FILES", "SIZE", "TAKEN", "MEMBERS");
       for (VolumeRow row : rows) {
         table.row(
             row.getName(),
             row.getState(),
-            row.getInodes(),
-            Words.bytes(row.getBytes()),
+            row.getChargedFiles(),
+            Words.bytes(row.getChargedBytes()),
+            VolumeViews.taken(row),
             VolumeViews.sets(row));
       }
       return table;

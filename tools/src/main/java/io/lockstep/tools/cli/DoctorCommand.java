@@ -2,10 +2,12 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.fuse.FuseControl;
+import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.doctor.Examination;
+import io.lockstep.tools.cli.doctor.LocalDiagnosis;
 import io.lockstep.tools.cli.doctor.Precautions;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.ExitCodes;
@@ -51,6 +53,7 @@ final class DoctorCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws UserError, Outcome, IOException {
+    KilledMount.all().stream().map(LocalDiagnosis::killed).distinct().forEach(found::add);
     if (!storesOnly) {
       examineMachine();
     }

@@ -5,6 +5,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.check.MarkListing;
 import io.lockstep.tools.check.MarkedObject;
 import io.lockstep.tools.cli.options.VolumeReport;
+import io.lockstep.tools.cli.output.LongList;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.WideOption;
@@ -36,33 +37,29 @@ final class HealListCommand extends VolumeReport {
   @Override
   public boolean report(AdminConnection connection, VolumeRow row, OutputOptions output)
       throws UserError, Outcome {
-    List<MarkedObject> marked = new ArrayList<>();
+    Table table =
+        wide.table(List.of("STORAGE", "FILE", "SIZE", "DIRTY", "HALF", "MISSED BY"), "INODE");
+    LongList<MarkedObject> marked = new LongList<>(output, table, this::cells);
     List<String> unasked = new ArrayList<>();
     for (SetConfigMessage set : row.getSetsList()) {
       MarkListing listing = new MarkListing(connection, set);
-      marked.addAll(listing.list());
+      listing.listInParts(marked::add);
       unasked.addAll(listing.unasked());
     }
-    output.print(marked, table(marked));
+    marked.end();
     unasked.forEach(who -> output.err().println("not listed: " + Words.oneLine(who)));
     return unasked.isEmpty();
   }
 
-  private Table table(List<MarkedObject> marked) {
-    Table table =
-        wide.table(List.of("STORAGE", "FILE", "SIZE", "DIRTY", "HALF", "MISSED BY"), "INODE");
-    for (MarkedObject object : marked) {
-      table.row(
-          wide.cells(
-              List.of(
-                  object.name(),
-                  object.file(),
-                  Words.bytes(object.size()),
-                  object.dirty() == null ? "-" : object.dirty(),
-                  object.half() ? "yes" : "-",
-                  LockViews.dash(String.join(",", object.missedBy()))),
-              object.inode()));
-    }
-    return table;
+  private Object[] cells(MarkedObject object) {
+    return wide.cells(
+        List.of(
+            object.name(),
+            object.file(),
+            Words.bytes(object.size()),
+            object.dirty() == null ? "-" : object.dirty(),
+            object.half() ? "yes" : "-",
+            LockViews.dash(String.join(",", object.missedBy()))),
+        object.inode());
   }
 }

@@ -4,6 +4,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
+import io.lockstep.tools.cli.options.DatabaseCacheOption;
 import io.lockstep.tools.cli.options.MetricsOption;
 import io.lockstep.tools.cli.options.OwnAddress;
 import io.lockstep.tools.cli.options.SameAgain;
@@ -173,6 +174,7 @@ final class MachineCommands {
     @Mixin private MachineOption where;
     @Mixin private SelfOptions self;
     @Mixin private MetricsOption metrics;
+    @Mixin private DatabaseCacheOption cache;
 
     @Option(
         names = "--listen",
@@ -185,6 +187,7 @@ final class MachineCommands {
     public Integer call() throws UserError, IOException, Outcome {
       Machine machine = where.machine(where.directory());
       metrics.keepIfNew(where.directory());
+      cache.keepIfNew(where.directory());
       machine.init(self.file(listen), self.disks);
       where.maybeAdviseBoot();
       print(spec, machine.token(2, Duration.ofDays(1)));
@@ -254,6 +257,7 @@ final class MachineCommands {
     @Mixin private SelfOptions self;
     @Mixin private OutputOptions output;
     @Mixin private MetricsOption metrics;
+    @Mixin private DatabaseCacheOption cache;
 
     @Parameters(
         paramLabel = "TOKEN",
@@ -293,6 +297,7 @@ final class MachineCommands {
       String address = listen == null ? OwnAddress.towards(parsed.getMastersList()) : listen;
       ClusterDirectory directory = where.directory();
       metrics.keepIfNew(directory);
+      cache.keepIfNew(directory);
       if (noDisk) {
         where.machine(directory).joinWithoutDisk(parsed, self.file(address), masters);
       } else {
@@ -325,6 +330,7 @@ final class MachineCommands {
     @Mixin private MachineOption where;
     @Mixin private OutputOptions output;
     @Mixin private MetricsOption metrics;
+    @Mixin private DatabaseCacheOption cache;
 
     @Option(
         names = "--listen",
@@ -345,6 +351,7 @@ final class MachineCommands {
       ClusterDirectory directory = where.joined();
       Machine machine = where.machine(directory);
       metrics.keepIn(directory);
+      cache.keepIn(directory);
       machine.move(
           listen, masters == null ? List.of() : ClusterAddress.addresses("--masters", masters));
       if (machine.isClient()) {

@@ -2,8 +2,11 @@ package io.lockstep.tools.cli;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
+import io.lockstep.metadata.raft.LogCheck;
 import io.lockstep.metadata.raft.LogRepair;
 import io.lockstep.metadata.raft.LogRepair.Damage;
+import io.lockstep.metadata.raft.MasterFiles;
+import io.lockstep.metadata.raft.StateRepair;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
@@ -14,9 +17,9 @@ import io.lockstep.wire.message.ClusterStatusReply;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -57,6 +60,10 @@ final class MasterRepairCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, UserError, Outcome {
+    if (MasterFiles.maybeRenewIdentity(data)) {
+      say("the file " + data.resolve("identity") + " is renewed: now start the master");
+      return 0;
+    }
     MasterDirectory.Glance known = MasterDirectory.glance(data);
     if (known.cluster() == 0) {
       Path aside = MasterDirectory.finishPutAside(data);
@@ -69,6 +76,13 @@ final class MasterRepairCommand implements Callable<Integer> {
     // This also makes sure that the master does not run.
     try (MasterDirectory directory = MasterDirectory.open(data, 0, known.master())) {
       boolean readsState = readsState(directory);
+      boolean mendsState =
+          !readsState && known.others().isEmpty() && !LogCheck.ofFiles(directory).isDamaged();
+      if (mendsState) {
+        StateRepair.mend(directory, null, List.of());
+        say("the database was damaged: the next start of the master makes it anew from the log");
+        readsState = true;
+      }
       Damage damage = LogRepair.find(directory, readsState);
       if (damage != null && damage.isUnfinished() && mayCut(known, damage)) {
         Path copy = LogRepair.cut(directory, damage);
@@ -79,8 +93,14 @@ final class MasterRepairCommand implements Callable<Integer> {
                 + copy
                 + " is a copy of the log as it was: now start the master");
       } else {
-        checkThatAnotherLeads(known, damage);
-        if (damage == null && !force && readsState) {
+        LogCheck log = readsState ? LogCheck.of(directory) : LogCheck.ofFiles(directory);
+        boolean isDamaged = damage != null || log.isDamaged();
+        if (mendsState && !isDamaged) {
+          return 0;
+        }
+        checkThatAnotherLeads(
+            known, isDamaged ? log.text() : "every entry of the log in " + data + " can be read");
+        if (!isDamaged && !force && readsState) {
           throw UserError.failed(
               "all that this master has can be read, and may be the second copy of the newest names:"
                   + " nothing is changed; start the master, or repeat this with --force");
@@ -96,8 +116,17 @@ final class MasterRepairCommand implements Callable<Integer> {
     CompletableFuture<Boolean> reads = new CompletableFuture<>();
     StartWatch watch = StartWatch.begin(data, (kind, text) -> reads.complete(false));
     try (watch) {
-      return reads.completeAsync(() -> LogRepair.readsState(directory)).join();
+      return reads.completeAsync(() -> isSound(directory)).join();
     }
+  }
+
+  private static boolean isSound(MasterDirectory directory) {
+    try {
+      StateRepair.verify(directory);
+    } catch (IOException e) {
+      return false;
+    }
+    return LogRepair.readsState(directory);
   }
 
   /** Whole entries behind an unfinished one were written with it, or something else is wrong. */
@@ -115,19 +144,15 @@ final class MasterRepairCommand implements Callable<Integer> {
   }
 
   private String restoreAdvice() {
-    return "move "
+    return LogCheck.restoreAdvice(data)
+        + "; if that fails, move "
         + data
         + " away and restore a backup: lockstep metadata restore BACKUP --data "
         + Shell.quote(data);
   }
 
   /** A master that leads has every entry that was ever confirmed. */
-  private void checkThatAnotherLeads(MasterDirectory.Glance known, @Nullable Damage damage)
-      throws UserError {
-    String found =
-        damage == null
-            ? "every entry of the log in " + data + " can be read"
-            : "entry " + damage.index() + " of the log cannot be read (" + damage.file() + ")";
+  private void checkThatAnotherLeads(MasterDirectory.Glance known, String found) throws UserError {
     if (known.others().isEmpty()) {
       throw UserError.failed(
           "%s, and there is no other master: nothing is changed; if the master does not start, %s",

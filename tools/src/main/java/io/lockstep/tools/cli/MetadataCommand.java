@@ -211,6 +211,12 @@ final class MetadataCommand extends CommandGroup {
                 + " restore: the master then stops, and logs the number to use.")
     private long above;
 
+    @Option(
+        names = "--accept-damage",
+        description =
+            "restore metadata that has damaged blocks, as a last resort. The master stops each time that it reads one, so copy the files that you can read to another cluster.")
+    private boolean acceptDamage;
+
     @Override
     public Integer call() throws IOException, UserError {
       // The master of a machine has the name of that machine.
@@ -249,6 +255,9 @@ final class MetadataCommand extends CommandGroup {
       }
       revoked.forEach(restore::revoke);
       restore.beginAbove(above);
+      if (acceptDamage) {
+        restore.acceptDamage();
+      }
       if (!newCluster) {
         restore.outlastLeases();
       }

@@ -4,6 +4,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterChoice;
+import io.lockstep.tools.cli.options.DatabaseCacheOption;
 import io.lockstep.tools.cli.options.MetricsOption;
 import io.lockstep.tools.cli.options.SameAgain;
 import io.lockstep.tools.cli.output.OutputOptions;
@@ -45,6 +46,7 @@ final class QuickstartCommand implements Callable<Integer> {
   @Mixin private DirectoryOption where;
   @Mixin private OutputOptions output;
   @Mixin private MetricsOption metrics;
+  @Mixin private DatabaseCacheOption cache;
 
   @Option(
       names = "--mount",
@@ -105,6 +107,7 @@ final class QuickstartCommand implements Callable<Integer> {
           "--masters is %d, but this quickstart has %d, and keeps them", masters, before);
     }
     metrics.keepIn(directory);
+    cache.keepIn(directory);
     LocalCluster cluster = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
     new Quickstart(cluster, progress).start(mountPoint(directory), masters);
     List<LocalProcesses.Row> rows = new LocalProcesses(cluster, step -> {}).status();

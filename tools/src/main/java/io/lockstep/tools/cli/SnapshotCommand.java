@@ -57,7 +57,7 @@ final class SnapshotCommand extends CommandGroup {
   private static final long CREATE_NS = TimeUnit.SECONDS.toNanos(60);
 
   private static final String SPACE_HELP =
-      "KEPT and OWN count whole files, so they are upper bounds.";
+      "KEPT and OWN count whole files, so they are upper bounds. TAKEN in volume list includes what all snapshots really take.";
 
   SnapshotCommand() {
     super("command");
@@ -77,7 +77,7 @@ final class SnapshotCommand extends CommandGroup {
   }
 
   private static Table table(List<View> snapshots) {
-    Table table = new Table("SNAPSHOT", "STATE", "CREATED", "KEPT", "OWN");
+    Table table = new Table("SNAPSHOT", "STATE", "CREATED", "KEPT", "OWN (AT MOST)");
     for (View snapshot : snapshots) {
       table.row(
           snapshot.name(),
@@ -129,7 +129,7 @@ final class SnapshotCommand extends CommandGroup {
       description = {
         "Lists the snapshots of a volume, the oldest first.",
         "KEPT: the size of the files that were changed or deleted between this snapshot and the next one.",
-        "OWN: the part of KEPT that no older snapshot needs, and that deleting this snapshot frees.",
+        "OWN: the part of KEPT that no older snapshot needs, and the most that deleting this snapshot frees.",
         SPACE_HELP
       },
       mixinStandardHelpOptions = true,
@@ -193,7 +193,9 @@ final class SnapshotCommand extends CommandGroup {
                 .row("made", every == 0 ? "by hand" : "every " + Schedules.text(every))
                 .row("kept files", view.keptFiles())
                 .row("kept", Words.bytes(view.keptBytes()))
-                .row("own", Words.bytes(view.ownBytes()) + ", which no other snapshot needs"));
+                .row(
+                    "own",
+                    "at most " + Words.bytes(view.ownBytes()) + ", which no other snapshot needs"));
       }
       return 0;
     }

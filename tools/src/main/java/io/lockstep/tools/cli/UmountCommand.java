@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.output.Words;
@@ -13,6 +14,7 @@ import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.StoppedMount;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -60,6 +62,7 @@ final class UmountCommand implements Callable<Integer> {
     boolean waited =
         !mount.isThere() && LateMount.tryCancel(ClusterDirectory.state(), mount.directory());
     Optional<MountTable.Row> row = MountTable.read().on(mount.directory());
+    boolean freed = force && tryFreeKilled(mount, row);
     Optional<StoppedMount> stopped = StoppedMount.on(ClusterDirectory.state(), mount.directory());
     if (stopped.isPresent()) {
       stopped.get().forget(ClusterDirectory.state());
@@ -67,7 +70,7 @@ final class UmountCommand implements Callable<Integer> {
         return 0;
       }
     }
-    if (waited && !mount.isThere()) {
+    if ((waited || freed) && !mount.isThere()) {
       return 0;
     }
     if (row.isEmpty()) {
@@ -91,6 +94,21 @@ final class UmountCommand implements Callable<Integer> {
       unmountAndWait(mount, server, MountCopies.of(row.get()));
     }
     return 0;
+  }
+
+  /** A user who follows the advice of doctor must not lose the work of a newer mount there. */
+  private static boolean tryFreeKilled(MountPoint mount, Optional<MountTable.Row> row)
+      throws UserError, IOException {
+    List<KilledMount> freed = mount.freeKilled();
+    if (!freed.isEmpty()
+        && row.isPresent()
+        && freed.stream().noneMatch(killed -> killed.connection() == row.get().device())) {
+      throw UserError.failed(
+          "the killed mount of process %d is freed, but %s has another mount now, which stays; to"
+              + " end that one, too, repeat this command",
+          freed.get(0).pid(), mount.directory());
+    }
+    return !freed.isEmpty();
   }
 
   private void unmountAndWait(MountPoint mount, Optional<MountServer> server, MountCopies copies)

@@ -147,7 +147,11 @@ final class VolumeCommand extends CommandGroup {
 
   @Command(
       name = "list",
-      description = "Lists all volumes.",
+      description = {
+        "Lists all volumes.",
+        "FILES and SIZE: the live files and directories, without what only snapshots keep.",
+        "TAKEN: the room that one replica takes on the disks, with all snapshots. The storage daemons measure it in the background, so it lags. Blocks that a clone shares with its origin count in both."
+      },
       mixinStandardHelpOptions = true,
       footer = {"", "Example: lockstep volume list --output json"})
   static final class ListAll implements Callable<Integer> {

@@ -5,6 +5,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.Entries;
 import io.lockstep.tools.config.HomePath;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -97,6 +98,15 @@ public record ClusterAddress(List<String> masters, Path secretFile) {
   private static Optional<ClusterDirectory> latestOrStopped() throws IOException {
     List<ClusterDirectory> machines = ClusterDirectory.machines();
     return ClusterDirectory.latest()
-        .or(() -> machines.size() == 1 ? Optional.of(machines.get(0)) : Optional.empty());
+        .or(() -> machines.size() == 1 ? Optional.of(machines.get(0)) : Optional.empty())
+        // Without its certificate, a machine is in no list, and its owner needs to hear that.
+        .or(
+            () ->
+                Optional.of(ClusterDirectory.usualMachine())
+                    .filter(
+                        usual ->
+                            usual.isMachine()
+                                && !usual.exists()
+                                && Files.exists(usual.mastersFile())));
   }
 }

@@ -1,5 +1,7 @@
 package io.lockstep.tools.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Shell;
 import io.lockstep.storage.store.StorageDirectory;
@@ -33,6 +35,7 @@ import java.util.stream.Stream;
  *   run/              records, ready files, locks
  *   log/              one file per process, rotated
  *   metrics           the first port for metrics, if the processes serve them
+ *   db-cache          the size of the daemons' caches, if one was named ({@link DatabaseCacheFile})
  *   disks             the storage daemons, if a disk was named ({@link DiskList})
  *   disk-classes      their classes, if one was named ({@link DiskClassFile})
  *
@@ -69,6 +72,7 @@ public record ClusterDirectory(Path top) {
           "masters",
           "masters-wanted",
           "metrics",
+          "db-cache",
           "disks",
           "disk-classes");
   public static final String STORAGE = "storage";
@@ -344,14 +348,13 @@ public record ClusterDirectory(Path top) {
   }
 
   public Optional<Path> mountPoint() throws IOException {
-    try {
-      return Optional.of(Path.of(Files.readString(top.resolve("mount-point")).trim()));
-    } catch (NoSuchFileException e) {
-      return Optional.empty();
-    }
+    String text = DurableFiles.textOrEmpty(top.resolve("mount-point"));
+    return text.endsWith("\n") && text.indexOf(0) < 0
+        ? Optional.of(Path.of(text.trim()))
+        : Optional.empty();
   }
 
   public void keepMountPoint(Path mountPoint) throws IOException {
-    Files.writeString(top.resolve("mount-point"), mountPoint + "\n");
+    DurableFiles.replace(top.resolve("mount-point"), (mountPoint + "\n").getBytes(UTF_8));
   }
 }

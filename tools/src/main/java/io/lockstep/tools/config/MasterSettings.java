@@ -21,6 +21,7 @@ import java.util.List;
  * @param metrics where to serve metrics, or null
  * @param readyFile written when the master is ready, or null
  * @param logFile the log, or null for stderr
+ * @param dbCacheBytes the size of the cache of its database
  */
 public record MasterSettings(
     Path data,
@@ -34,11 +35,42 @@ public record MasterSettings(
     Path secretFile,
     HostPort metrics,
     Path readyFile,
-    Path logFile) {
+    Path logFile,
+    long dbCacheBytes) {
 
   public MasterSettings {
     join = List.copyOf(join);
     name = name.isEmpty() ? String.valueOf(data.getFileName()) : name;
+  }
+
+  /** With the usual cache. */
+  public MasterSettings(
+      Path data,
+      String host,
+      String address,
+      int port,
+      List<String> join,
+      int mastersMax,
+      String name,
+      int logEntries,
+      Path secretFile,
+      HostPort metrics,
+      Path readyFile,
+      Path logFile) {
+    this(
+        data,
+        host,
+        address,
+        port,
+        join,
+        mastersMax,
+        name,
+        logEntries,
+        secretFile,
+        metrics,
+        readyFile,
+        logFile,
+        (long) DatabaseCache.MASTER_MIB << 20);
   }
 
   public static MasterSettings from(Entries entries) throws UserError {
@@ -55,7 +87,8 @@ public record MasterSettings(
             entries.requiredPath("secret-file"),
             entries.listenAddress("metrics"),
             entries.path("ready-file"),
-            entries.path("log-file"));
+            entries.path("log-file"),
+            DatabaseCache.read(entries, DatabaseCache.MASTER_MIB));
     entries.refuseOthers();
     return settings;
   }

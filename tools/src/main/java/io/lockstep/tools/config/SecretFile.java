@@ -1,5 +1,6 @@
 package io.lockstep.tools.config;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
@@ -11,7 +12,6 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -37,6 +37,7 @@ public final class SecretFile {
     Path fresh = fresh(file, HexFormat.of().formatHex(secret) + "\n");
     try {
       Files.createLink(file, fresh);
+      DurableFiles.sync(file.toAbsolutePath().getParent());
     } catch (FileAlreadyExistsException e) {
       // Keep the existing secret: running processes use it.
     } finally {
@@ -46,14 +47,14 @@ public final class SecretFile {
 
   /** Writes a key with its certificate, in place of what the file had. */
   public static void write(Path file, CertifiedKey key) throws IOException {
-    Files.move(fresh(file, key.pem()), file, StandardCopyOption.ATOMIC_MOVE);
+    DurableFiles.move(fresh(file, key.pem()), file);
   }
 
   /** Writes any other secret, in place of what the file had. */
   public static void write(Path file, byte[] secret) throws IOException {
     Path fresh = fresh(file, "");
     Files.write(fresh, secret, StandardOpenOption.SYNC);
-    Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
+    DurableFiles.move(fresh, file);
   }
 
   private static Path fresh(Path file, String text) throws IOException {
@@ -85,19 +86,29 @@ public final class SecretFile {
       }
       byte[] secret = HexFormat.of().parseHex(text.replaceAll("(?U)\\s", ""));
       if (secret.length != SECRET_BYTES) {
-        throw UserError.failed(
-            "%s: holds %d bytes, expected %d in hexadecimal", file, secret.length, SECRET_BYTES);
+        throw lost(
+            file,
+            "holds " + secret.length + " bytes, expected " + SECRET_BYTES + " in hexadecimal");
       }
       return new Credentials.Secret(secret, 0);
     } catch (Outcome e) {
-      throw UserError.failed("%s: %s", file, e.getMessage());
+      throw lost(file, e.getMessage());
     } catch (NoSuchFileException e) {
-      throw UserError.failed(
-          "%s: no such secret file, expected %d bytes in hexadecimal", file, SECRET_BYTES);
+      throw lost(file, "no such secret file, expected " + SECRET_BYTES + " bytes in hexadecimal");
     } catch (IllegalArgumentException e) {
-      throw UserError.failed("%s: expected %d bytes in hexadecimal", file, SECRET_BYTES);
+      throw lost(file, "expected " + SECRET_BYTES + " bytes in hexadecimal");
     } catch (IOException e) {
-      throw UserError.failed("%s: cannot be read: %s", file, IoReason.of(e));
+      throw lost(file, "cannot be read: " + IoReason.of(e));
     }
+  }
+
+  private static UserError lost(Path file, String found) {
+    return UserError.failed(
+        "%s: %s%s",
+        file,
+        found,
+        Files.isRegularFile(file.resolveSibling("machine"))
+            ? "; if this machine's certificate is lost, run lockstep cluster token on another one, then here: lockstep join TOKEN --dir NEW-DIR --machine NEW-NAME (see \"Replacing a machine\" in docs/machines.md)"
+            : "");
   }
 }

@@ -27,6 +27,7 @@ import java.util.regex.Pattern;
  * @param logFile the log, or null for stderr
  * @param zone the replicas of a file are in different zones, if there are enough; empty = none
  * @param diskClass of its disk; empty = none
+ * @param dbCacheBytes the size of the cache of its database
  */
 public record StorageSettings(
     Path data,
@@ -42,7 +43,8 @@ public record StorageSettings(
     Path readyFile,
     Path logFile,
     String zone,
-    String diskClass) {
+    String diskClass,
+    long dbCacheBytes) {
   private static final Quantity DAYS = Quantity.millis("0s", "3650d").withBareUnit("d");
   private static final Quantity MIB = Quantity.bytes("1MB", "1TiB").withBareUnit("MiB");
 
@@ -52,6 +54,40 @@ public record StorageSettings(
 
   public StorageSettings {
     masters = List.copyOf(masters);
+  }
+
+  /** With the usual cache. */
+  public StorageSettings(
+      Path data,
+      String host,
+      String address,
+      int port,
+      List<String> masters,
+      Path secretFile,
+      String name,
+      String machine,
+      Upkeep upkeep,
+      HostPort metrics,
+      Path readyFile,
+      Path logFile,
+      String zone,
+      String diskClass) {
+    this(
+        data,
+        host,
+        address,
+        port,
+        masters,
+        secretFile,
+        name,
+        machine,
+        upkeep,
+        metrics,
+        readyFile,
+        logFile,
+        zone,
+        diskClass,
+        (long) DatabaseCache.STORAGE_MIB << 20);
   }
 
   /** In no class. */
@@ -132,7 +168,8 @@ public record StorageSettings(
             entries.path("ready-file"),
             entries.path("log-file"),
             entries.text("zone", "", WORD, WORD_EXPECTED),
-            DiskClass.of(entries.text("class", "none", DiskClass.WORD, DiskClass.EXPECTED)));
+            DiskClass.of(entries.text("class", "none", DiskClass.WORD, DiskClass.EXPECTED)),
+            DatabaseCache.read(entries, DatabaseCache.STORAGE_MIB));
     entries.refuseOthers();
     return settings;
   }

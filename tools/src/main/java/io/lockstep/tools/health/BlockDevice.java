@@ -4,6 +4,8 @@ import io.lockstep.wire.message.DiskMedium;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,7 +15,14 @@ public record BlockDevice(@Nullable Path statistics) {
   /** Btrfs, ZFS and network filesystems name no device. */
   static final BlockDevice UNKNOWN = new BlockDevice(null);
 
+  private static final int READS_FIELD = 0;
+  private static final int READ_SECTORS_FIELD = 2;
   private static final int WRITES_FIELD = 4;
+  private static final int WRITTEN_SECTORS_FIELD = 6;
+  private static final int SECTOR_BYTES = 512;
+
+  /** The reads and writes that a disk has completed. */
+  record Work(long requests, long bytes) {}
 
   static BlockDevice of(Path directory) {
     try {
@@ -53,12 +62,28 @@ public record BlockDevice(@Nullable Path statistics) {
 
   /** How many writes the device has completed, for any process; 0 = unknown. */
   long writes() {
+    return fields().map(all -> all[WRITES_FIELD]).orElse(0L);
+  }
+
+  Optional<Work> work() {
+    return fields()
+        .map(
+            all ->
+                new Work(
+                    all[READS_FIELD] + all[WRITES_FIELD],
+                    (all[READ_SECTORS_FIELD] + all[WRITTEN_SECTORS_FIELD]) * SECTOR_BYTES));
+  }
+
+  private Optional<long[]> fields() {
     try {
       return statistics == null
-          ? 0
-          : Long.parseLong(Files.readString(statistics).trim().split(" +", -1)[WRITES_FIELD]);
+          ? Optional.empty()
+          : Optional.of(
+              Stream.of(Files.readString(statistics).trim().split(" +", -1))
+                  .mapToLong(Long::parseLong)
+                  .toArray());
     } catch (IOException e) {
-      return 0;
+      return Optional.empty();
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.lockstep.tools.health;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.Convert;
@@ -13,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -65,16 +67,26 @@ public final class DaemonReporter implements Reporter {
                     .setReason(down))
             .build();
     CompletableFuture<Boolean> arrived = new CompletableFuture<>();
+    AtomicBoolean anyRuns = new AtomicBoolean();
     CompletableFuture<?>[] calls =
         Stream.concat(heard.stream(), configured.stream())
             .distinct()
             .map(
                 master ->
                     Calls.async(peers.peer(master), request, ANSWER_NS)
-                        .thenApply(reply -> Replies.isOk(reply) && arrived.complete(true)))
+                        .thenAccept(
+                            reply -> {
+                              if (Replies.isOk(reply)) {
+                                arrived.complete(true);
+                              } else if (Replies.code(reply) != ErrorCode.DISCONNECTED) {
+                                anyRuns.set(true);
+                              }
+                            }))
             .toArray(CompletableFuture<?>[]::new);
+    // If the whole cluster is being stopped, no next leader will come.
+    boolean stops = down.getKind() == DownReason.Kind.STOPPED;
     return CompletableFuture.allOf(calls)
-        .thenApply(all -> arrived.isDone())
+        .thenApply(all -> arrived.isDone() || (stops && !anyRuns.get()))
         .applyToEither(arrived, result -> result);
   }
 }

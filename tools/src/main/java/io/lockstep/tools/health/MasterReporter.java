@@ -1,6 +1,7 @@
 package io.lockstep.tools.health;
 
 import io.lockstep.metadata.history.Thresholds;
+import io.lockstep.metadata.store.DamageNotes;
 import io.lockstep.storage.store.InodeSpace;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.PeerDirectory;
@@ -15,13 +16,16 @@ import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +45,7 @@ public final class MasterReporter implements Reporter {
   private final String name;
   private final String address;
   private final PeerDirectory peers;
+  private final MasterHealth mended;
 
   /** The last answer of each master, by address; an empty one if the call has failed. */
   private final Map<String, ListMastersReply> answers = new ConcurrentHashMap<>();
@@ -49,6 +54,7 @@ public final class MasterReporter implements Reporter {
   private volatile MasterHealth disk = MasterHealth.getDefaultInstance();
   private @Nullable InodeSpace inodes;
   private long refreshes;
+  private final Deque<Integer> probesMs = new ArrayDeque<>();
 
   /**
    * @param others their addresses, until this master has read its log
@@ -60,6 +66,24 @@ public final class MasterReporter implements Reporter {
     this.address = address;
     this.peers = peers;
     this.masters = List.copyOf(others);
+    DamageNotes notes = new DamageNotes(data);
+    boolean isNews = notes.pending().isEmpty() && notes.mendedMs() != 0;
+    this.mended =
+        isNews
+            ? MasterHealth.newBuilder()
+                .setMended(notes.mendedText())
+                .setMendedMs(notes.mendedMs())
+                .build()
+            : MasterHealth.getDefaultInstance();
+  }
+
+  /** Internal. A probe of the disk has taken so long. On the thread that refreshes. */
+  public void onProbe(long tookNs, LeadPassing lead) {
+    probesMs.add((int) TimeUnit.NANOSECONDS.toMillis(tookNs));
+    if (probesMs.size() > LeadPassing.PROBES) {
+      probesMs.remove();
+    }
+    lead.ifSlow(name, List.copyOf(answers.values()));
   }
 
   @Override
@@ -74,6 +98,8 @@ public final class MasterReporter implements Reporter {
                   store.getTotalSpace(),
                   store.getUsableSpace(),
                   inodes == null ? DiskInodes.getDefaultInstance() : inodes.available())
+              .mergeFrom(mended)
+              .addAllProbesMs(probesMs)
               .setDirectory(data.toString())
               .setFilesystem(InodeSpace.disk(data))
               .build();

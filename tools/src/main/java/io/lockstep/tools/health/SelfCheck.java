@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -42,6 +43,9 @@ public final class SelfCheck {
   /** Enough to send a message. */
   private static final long BRIEF_NS = TimeUnit.MILLISECONDS.toNanos(250);
 
+  /** The leader may be stopping, too, and passes the lead on. */
+  private static final long TRANSFER_NS = TimeUnit.SECONDS.toNanos(1);
+
   /** The leader may have been on the same disk, and the next one has to be elected. */
   private static final long ELECTION_NS = TimeUnit.SECONDS.toNanos(10);
 
@@ -52,6 +56,7 @@ public final class SelfCheck {
   private final Object lock = new Object();
   private volatile boolean hangs;
   private volatile boolean watched;
+  private volatile LongConsumer timed = tookNs -> {};
 
   @GuardedBy("lock")
   private @Nullable Reporter reporter;
@@ -73,6 +78,23 @@ public final class SelfCheck {
     synchronized (lock) {
       reporter = next;
     }
+  }
+
+  /** Tells {@code doctor} on this machine why the start waits. Returns that for the masters. */
+  public DownReason onWaiting(String text) {
+    DownReason reason = reason(Kind.MENDING, text);
+    lastWords.ifPresent(words -> words.write(reason));
+    return reason;
+  }
+
+  /** The start goes on. */
+  public void onWaitOver() {
+    lastWords.ifPresent(LastWords::reserve);
+  }
+
+  /** Sets who learns how many nanoseconds each probe has taken, on the thread that probes. */
+  public void whenProbed(LongConsumer listener) {
+    timed = listener;
   }
 
   /** Whether the disk hangs, or the process ends. */
@@ -110,7 +132,9 @@ public final class SelfCheck {
   private void probe(Reporter to, Consumer<String> stop) {
     try (DiskProbe probe = new DiskProbe(data)) {
       while (!Background.await(ending, LOOKS_PER_PROBE * Standstill.LOOK_NS, false)) {
+        long beganNs = System.nanoTime();
         Optional<String> failure = probe.run();
+        timed.accept(System.nanoTime() - beganNs);
         if (verdict.onProbe(failure.isEmpty())) {
           stop.accept(onEnding(Kind.DISK_FAILED, failure.orElseThrow()).getText());
         } else {
@@ -158,7 +182,15 @@ public final class SelfCheck {
 
   /** Like {@link #onEnding}, for a failure whose cause may be the disk. Returns within a second. */
   public DownReason onFailure(String text) {
-    DownReason plain = byText(text);
+    return onFailure(byText(text));
+  }
+
+  /** The same for a file that is known to be damaged. */
+  public void onDamage(String text) {
+    onFailure(reason(Kind.DAMAGED, text));
+  }
+
+  private DownReason onFailure(DownReason plain) {
     DownReason found =
         Background.await(
             Background.supply("last-probe", () -> byDisk().orElse(plain)), STEP_NS, plain);
@@ -209,13 +241,17 @@ public final class SelfCheck {
   public void sayFarewell() {
     Kind kind =
         onEnding(Kind.STOPPED, "it was told to stop, by a command, SIGTERM or Ctrl-C").getKind();
-    boolean brief = kind == Kind.STOPPED || kind == Kind.FAILED;
-    long deadlineNs = System.nanoTime() + (brief ? BRIEF_NS : ELECTION_NS);
+    long patienceNs =
+        switch (kind) {
+          case FAILED -> BRIEF_NS;
+          case STOPPED -> TRANSFER_NS;
+          default -> ELECTION_NS;
+        };
+    long deadlineNs = System.nanoTime() + patienceNs;
     while (!Background.await(report(), deadlineNs - System.nanoTime(), false)
-        && !brief
         && watched
-        && deadlineNs - System.nanoTime() > 0) {
-      LockSupport.parkNanos(STEP_NS);
+        && deadlineNs - System.nanoTime() > BRIEF_NS) {
+      LockSupport.parkNanos(BRIEF_NS);
     }
   }
 

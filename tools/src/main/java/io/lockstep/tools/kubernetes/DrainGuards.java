@@ -9,6 +9,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 
@@ -50,6 +51,16 @@ final class DrainGuards {
               metadata(template(), node),
               "spec",
               Map.of("minAvailable", 1, "selector", Map.of("matchLabels", labels(node)))));
+    }
+  }
+
+  /** Tells Karpenter whether to keep the node. */
+  void annotate(String node, boolean open) throws IOException {
+    Optional<JsonNode> change = seen.guardAnnotations(node, open);
+    if (change.isPresent()) {
+      api.tryPatch(
+          pods + "/" + KubernetesApi.name(seen.guard(node)),
+          Map.of("metadata", Map.of("annotations", change.get())));
     }
   }
 

@@ -3,10 +3,13 @@ package io.lockstep.tools.kubernetes;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Shell;
+import io.lockstep.metadata.store.DamageNotes;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.ClusterSurvey;
 import io.lockstep.tools.config.ZoneName;
+import io.lockstep.tools.machine.GivenDisk;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.tools.process.PrivateDirectory;
@@ -19,6 +22,7 @@ import io.lockstep.wire.message.ListMastersReply;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -129,16 +133,17 @@ public final class NodeMachine {
     String label = KubernetesApi.label(api.get("/api/v1/nodes/" + node), NodeObjects.ZONE);
     String zone = ZoneName.parse(label.isEmpty() ? "none" : label);
     Optional<JoinToken> token = meeting.enter();
+    List<Path> usable = withoutDead(disks, chores::say);
     for (int life = 1; ; life++) {
       MachineFile self =
           MachineFile.of(PoolNode.machineName(node, life), address, HostPort.MASTER_PORT)
               .inZone(zone);
       if (token.isEmpty()) {
-        machine.init(self, disks);
+        machine.init(self, usable);
         return;
       }
       try {
-        machine.joinKeepingDisks(token.get(), self, MasterMove.MASTERS, disks);
+        machine.joinKeepingDisks(token.get(), self, MasterMove.MASTERS, usable);
         return;
       } catch (Outcome e) {
         // A bad token has the same code as a revoked name.
@@ -150,6 +155,24 @@ public final class NodeMachine {
         }
       }
     }
+  }
+
+  /**
+   * Leaves out the disks that answer with an error. A missing directory may be a typing error, and
+   * still fails the join. So does the loss of all disks: no disks would mean the node's own one.
+   */
+  static List<Path> withoutDead(List<Path> disks, Consumer<String> log) throws UserError {
+    List<Path> usable = new ArrayList<>();
+    for (Path disk : disks) {
+      Path place = GivenDisk.parse(disk).directory();
+      if (Files.exists(place) || Files.notExists(place)) {
+        usable.add(disk);
+      } else {
+        log.accept(
+            place + " cannot be read; replace it, then: lockstep storage add " + Shell.quote(disk));
+      }
+    }
+    return usable.isEmpty() ? disks : usable;
   }
 
   /** Restarts the daemons only if a master is at an address that they do not know. */
@@ -166,6 +189,12 @@ public final class NodeMachine {
   /** For a machine that is not among the masters. */
   private void followSteward(MachineFile self) throws IOException, UserError {
     Path master = directory.data(ClusterDirectory.MASTER);
+    if (new DamageNotes(master).isRejoining()) {
+      if (processes.live(ClusterDirectory.MASTER).isEmpty() && mayStart()) {
+        machine.launch();
+      }
+      return;
+    }
     if (processes.live(ClusterDirectory.MASTER).isPresent()) {
       // A new master is ready only when it has joined. A removed one may not notice its removal.
       removedRounds = processes.ready(ClusterDirectory.MASTER).isPresent() ? removedRounds + 1 : 0;

@@ -6,6 +6,7 @@ import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -31,6 +32,11 @@ record NodeObjects(
   static final String ZONE = "topology.kubernetes.io/zone";
   private static final String MACHINES = APP + "=lockstep";
   private static final String HASH = "controller-revision-hash";
+  private static final String KEEP = "karpenter.sh/do-not-disrupt";
+
+  /** Those of the cluster autoscaler, of Karpenter, and of Karpenter before version 1. */
+  private static final Set<String> REMOVAL_TAINTS =
+      Set.of("ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption");
 
   static NodeObjects read(KubernetesApi api) throws IOException {
     // Budgets come before guards: a guard that is seen under its budget was not evicted before it.
@@ -113,11 +119,31 @@ record NodeObjects(
     return new PoolNode(
         name,
         KubernetesApi.label(node, ZONE),
-        node.at("/spec/unschedulable").asBoolean(),
+        node.at("/spec/unschedulable").asBoolean() || isBeingRemoved(node),
         state(pod),
         !revision.isEmpty() && !KubernetesApi.label(pod, HASH).equals(revision),
         pod.at("/metadata/annotations").has("lockstep.io/takes-master"),
         guardState(name));
+  }
+
+  /** Autoscalers drain a node without a cordon. */
+  private static boolean isBeingRemoved(JsonNode node) {
+    return isDeleted(node)
+        || node.at("/spec/taints").findValuesAsText("key").stream()
+            .anyMatch(REMOVAL_TAINTS::contains);
+  }
+
+  /**
+   * The change that the annotations of a guard need. Karpenter evicts no pod that asks it to keep
+   * the node. After a mere cordon the guard goes on asking, or Karpenter might remove that node.
+   *
+   * @param open whether the node's drain may pass
+   */
+  Optional<JsonNode> guardAnnotations(String node, boolean open) {
+    boolean keep = !(open && isBeingRemoved(nodes.get(node)));
+    return guard(node).isMissingNode() || guard(node).at("/metadata/annotations").has(KEEP) == keep
+        ? Optional.empty()
+        : Optional.of(KubernetesApi.JSON.createObjectNode().put(KEEP, keep ? "true" : null));
   }
 
   JsonNode pod(String node) {

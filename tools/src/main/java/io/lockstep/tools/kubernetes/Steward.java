@@ -191,6 +191,7 @@ public final class Steward {
         openedNs = System.nanoTime();
         act(node.name() + " may be drained", () -> guards.open(node.name()));
       }
+      chores.attempt(() -> guards.annotate(node.name(), node.name().equals(turn.open())));
     }
     for (String node : turn.replace()) {
       act("replacing the pod on " + node, () -> api.delete(api.path("pods"), seen.pod(node)));

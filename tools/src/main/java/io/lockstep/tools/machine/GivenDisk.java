@@ -7,13 +7,13 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * A disk as the user names it: {@code DIR} or {@code DIR:CLASS}. Immutable.
+ * A disk as the user names it: {@code DIR} or {@code DIR:CLASS}. Internal. Immutable.
  *
  * @param diskClass absent if the user has named none; an empty text for {@code :none}
  */
-record GivenDisk(Path directory, Optional<String> diskClass) {
+public record GivenDisk(Path directory, Optional<String> diskClass) {
   /** A directory whose own name has a colon is never split. */
-  static GivenDisk parse(Path typed) throws UserError {
+  public static GivenDisk parse(Path typed) throws UserError {
     String text = typed.toString();
     int colon = text.lastIndexOf(':');
     if (Files.isDirectory(typed) || colon <= 0 || text.indexOf('/', colon) >= 0) {

@@ -116,8 +116,12 @@ public record KnownMasters(ClusterDirectory directory) {
         directory.mastersFile(),
         (String.join("\n", addresses) + "\n").getBytes(StandardCharsets.UTF_8));
     for (String role : directory.storages()) {
-      if (!StorageDirectory.mastersOf(directory.data(role)).isEmpty()) {
-        StorageDirectory.keepMasters(directory.data(role), addresses);
+      try {
+        if (!StorageDirectory.mastersOf(directory.data(role)).isEmpty()) {
+          StorageDirectory.keepMasters(directory.data(role), addresses);
+        }
+      } catch (IOException e) {
+        // One bad disk must not keep the others from starting. Its daemon reports it.
       }
     }
   }

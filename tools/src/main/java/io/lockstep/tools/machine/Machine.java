@@ -1,5 +1,7 @@
 package io.lockstep.tools.machine;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
@@ -250,7 +252,8 @@ public final class Machine {
 
   private void describe(MachineFile self, List<String> masters) throws IOException {
     self.write(directory.machineFile());
-    Files.write(directory.mastersFile(), masters);
+    DurableFiles.replace(
+        directory.mastersFile(), (String.join("\n", masters) + "\n").getBytes(UTF_8));
     DurableFiles.sync(directory.mastersFile());
   }
 

@@ -7,7 +7,10 @@ import io.lockstep.tools.config.Entries;
 import io.lockstep.tools.config.YamlFile;
 import io.lockstep.tools.config.ZoneName;
 import io.lockstep.wire.HostPort;
+import io.lockstep.wire.netty.ListenAddress;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
@@ -25,6 +28,8 @@ public record MachineFile(String name, String listen, int port, String zone) {
   private static final int NAME_LENGTH_MAX = 64;
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
   private static final Pattern HOST = Pattern.compile("[^\\s,\\[\\]]{1,255}");
+
+  private static final Pattern PLAIN_HOST = Pattern.compile("(?i)[0-9.]+|.*:.*|.*localhost.*");
 
   /** In no zone. */
   public MachineFile(String name, String listen, int port) {
@@ -60,7 +65,27 @@ public record MachineFile(String name, String listen, int port, String zone) {
               + " the other machines reach",
           listen);
     }
+    refuseHiddenLoopback(host);
     return host;
+  }
+
+  /**
+   * Debian gives a machine's own name the address 127.0.1.1. Who types a loopback address means it.
+   */
+  private static void refuseHiddenLoopback(String host) throws UserError {
+    if (PLAIN_HOST.matcher(host).matches()) {
+      return;
+    }
+    try {
+      InetAddress address = ListenAddress.forOthers(host);
+      if (address.isLoopbackAddress()) {
+        throw UserError.misuse(
+            "--listen is \"%s\", which means %s here, so no other machine could connect; give this machine's address (hostname -I shows it), or write that address for %s into /etc/hosts",
+            host, address.getHostAddress(), host);
+      }
+    } catch (UnknownHostException e) {
+      // The start of the daemons reports that.
+    }
   }
 
   public static MachineFile read(Path file) throws UserError {

@@ -4,11 +4,9 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.Agent;
 import io.lockstep.core.MemberMode;
 import io.lockstep.metadata.catalogue.BackupOperations;
-import io.lockstep.wire.Payload;
-import io.lockstep.wire.PeerIdentity;
+import io.lockstep.wire.OwnCalls;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.RequestTallies;
-import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.BackupRow;
 import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -40,31 +38,11 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
 
   @Override
   public CompletableFuture<Sample> sample() {
-    return ask(MASTERS)
+    return OwnCalls.ask(master, MASTERS)
         .thenCombineAsync(
-            ask(STATUS),
+            OwnCalls.ask(master, STATUS),
             (masters, status) -> take(masters.getListMasters(), status),
             lockd::deliver);
-  }
-
-  private CompletableFuture<Reply> ask(Request request) {
-    CompletableFuture<Reply> answer = new CompletableFuture<>();
-    master.onRequest(
-        request,
-        Payload.EMPTY,
-        new Responder() {
-          @Override
-          public void reply(Reply reply, Payload payload) {
-            payload.release();
-            answer.complete(reply);
-          }
-
-          @Override
-          public PeerIdentity peer() {
-            return PeerIdentity.client("this process", 0, 0, push -> false);
-          }
-        });
-    return answer;
   }
 
   private Sample take(ListMastersReply masters, Reply status) {
@@ -82,7 +60,10 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
     sample.put(Metric.SESSIONS, Labels.EMPTY, status.getSessionsCount());
     Set<ByteString> alive = new HashSet<>();
     for (DaemonRow daemon : status.getDaemonsList()) {
-      sample.put(Metric.STORAGE_ALIVE, Labels.of("storage", daemon.getName()), daemon.getAlive());
+      Labels storage = Labels.of("storage", daemon.getName());
+      sample.put(Metric.STORAGE_ALIVE, storage, daemon.getAlive());
+      sample.put(Metric.STORAGE_SLOW, storage, daemon.hasSlow());
+      sample.putSeconds(Metric.STORAGE_FLUSH_SECONDS, storage, daemon.getFlushUs() * 1000);
       if (daemon.getAlive()) {
         alive.add(daemon.getDaemon());
       }

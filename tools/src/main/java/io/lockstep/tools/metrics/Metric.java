@@ -2,7 +2,7 @@ package io.lockstep.tools.metrics;
 
 import java.util.Locale;
 
-/** The metrics of Lockstep. docs/monitoring.md lists them with their labels. Immutable. */
+/** The metrics of Lockstep. docs/reference.md lists them with their labels. Immutable. */
 enum Metric {
   HEALTHY(Type.GAUGE, "1 if /health answers with status 200, else 0."),
   SAMPLE_AGE_SECONDS(Type.GAUGE, "How old the other numbers are."),
@@ -19,6 +19,7 @@ enum Metric {
   DISK_FREE_BYTES(Type.GAUGE, "The space that mounts may still fill."),
   DISK_FREE_INODES(
       Type.GAUGE, "The files that mounts may still make. Absent if the disk has no limit."),
+  COMPACTED_BYTES(Type.COUNTER, "Bytes that were moved because snapshots had scattered them."),
   REPLICA_PENDING_OBJECTS(
       Type.GAUGE, "Files or segments of which another replica has missed a change."),
   REPLICA_LOST_BLOCKS(Type.GAUGE, "Damaged blocks that the last scrub could not repair."),
@@ -29,6 +30,8 @@ enum Metric {
   MASTER_APPLIED_INDEX(Type.GAUGE, "The last log entry that this master has executed."),
   SESSIONS(Type.GAUGE, "Open sessions: one for each mount."),
   STORAGE_ALIVE(Type.GAUGE, "1 if the leader hears the storage daemon, else 0."),
+  STORAGE_SLOW(Type.GAUGE, "1 if its disk is slow, else 0."),
+  STORAGE_FLUSH_SECONDS(Type.GAUGE, "How long a flush usually takes there, or 0 if unknown."),
   VOLUME_BYTES(Type.GAUGE, "The size of the files of the volume."),
   VOLUME_INODES(Type.GAUGE, "Files and directories of the volume."),
   BACKUP_AGE_SECONDS(

@@ -43,6 +43,7 @@ public record StorageSampler(StorageDaemon daemon, StorageAgents agents) impleme
     Map<String, Long> counters = daemon.counters();
     EVENTS.forEach(
         event -> sample.put(Metric.EVENTS, Labels.of("event", event), counters.get(event)));
+    sample.put(Metric.COMPACTED_BYTES, Labels.EMPTY, counters.get("compacted_bytes"));
     for (OfReplica replica : report.replicas()) {
       ReplicaRow row = replica.row();
       Labels set = Labels.of("set", Long.toString(row.getSet()));

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,7 @@ final class Endings {
 
   static SelfCheck begin(Path data, @Nullable Path readyFile) {
     SelfCheck check = new SelfCheck(data, readyFile);
+    Fatal.INSTANCE.setReadyFile(readyFile);
     Fatal.INSTANCE.beforeHalt(
         line -> {
           check.onFailure(line);
@@ -35,10 +37,21 @@ final class Endings {
    * @param last runs before the end
    */
   static StartWatch watchStart(Path data, SelfCheck check, Runnable last) throws IOException {
+    return watchStart(data, check, last, text -> false);
+  }
+
+  /**
+   * @param mendable is told of a start that damage has stopped; true = the process starts again
+   */
+  static StartWatch watchStart(
+      Path data, SelfCheck check, Runnable last, Predicate<String> mendable) throws IOException {
     return StartWatch.begin(
         data,
         (kind, text) -> {
           try {
+            if (kind == DownReason.Kind.DAMAGED && mendable.test(text)) {
+              Fatal.INSTANCE.restart(text);
+            }
             check.onEnding(kind, text);
             // It may read from a disk that hangs.
             CompletableFuture.runAsync(last).orTimeout(LAST_S, TimeUnit.SECONDS).join();

@@ -3,10 +3,15 @@ package io.lockstep.tools.process;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.IoReason;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,9 +30,15 @@ public final class Fatal implements AgentThread.FailureHandler {
   /** For the log and the last words, whose disk may hang. */
   private static final long SAYING_MS = 3_000;
 
+  /** For each step of a restart that needs a disk. */
+  private static final long RESTART_MS = 30_000;
+
   private volatile Consumer<String> lastWords = line -> {};
 
+  private volatile Predicate<Throwable> mendable = failure -> false;
+  private volatile @Nullable Path readyFile;
   private volatile boolean halting;
+  private final Semaphore firstFailure = new Semaphore(1);
 
   private Fatal() {}
 
@@ -41,11 +52,24 @@ public final class Fatal implements AgentThread.FailureHandler {
     lastWords = listener;
   }
 
+  /** Sets the file that a restart removes; null = none. */
+  void setReadyFile(@Nullable Path file) {
+    readyFile = file;
+  }
+
+  /** Sets the failures after which the process starts again. The test may leave a note on disk. */
+  void restartIf(Predicate<Throwable> test) {
+    mendable = test;
+  }
+
   /** Logs a bug with its stack trace, and an I/O error in one line. */
   @Override
   public void onFailure(String what, Throwable failure) {
     halting = true;
-    halt(line(what, failure), failure instanceof IOException ? null : failure);
+    end(
+        line(what, failure),
+        failure instanceof IOException ? null : failure,
+        () -> mendable.test(failure));
   }
 
   /** With the innermost cause: Ratis wraps the error of the disk, and does not repeat it. */
@@ -67,21 +91,57 @@ public final class Fatal implements AgentThread.FailureHandler {
 
   /** Never returns, so the thread that has failed does nothing more. */
   void halt(String line, @Nullable Throwable bug) {
+    end(line, bug, () -> false);
+  }
+
+  /** Like {@link #halt}, but the process then starts again: see {@link Restart}. */
+  void restart(String line) {
+    end(line, null, () -> true);
+  }
+
+  private void end(String line, @Nullable Throwable bug, Supplier<Boolean> restarts) {
     halting = true;
+    // Later failures follow from the first one, and must not prevent its restart.
+    firstFailure.acquireUninterruptibly();
     try {
+      Executor threads = task -> new Thread(task, Thread.currentThread().getName()).start();
+      boolean again =
+          CompletableFuture.supplyAsync(restarts, threads)
+              .exceptionally(failure -> false)
+              .completeOnTimeout(false, RESTART_MS, TimeUnit.MILLISECONDS)
+              .join();
+      String words = (again ? "starting again: " : "stopping: ") + line;
       Runnable log =
           () -> {
-            LOG.error("stopping: {}", line, bug);
-            System.err.println("lockstep: stopping: " + line);
+            LOG.error("{}", words, bug);
+            ProcessLog.flush();
+            System.err.println("lockstep: " + words);
           };
-      Executor threads = task -> new Thread(task, Thread.currentThread().getName()).start();
       CompletableFuture.allOf(
               CompletableFuture.runAsync(log, threads),
               CompletableFuture.runAsync(() -> lastWords.accept(line), threads))
-          .orTimeout(SAYING_MS, TimeUnit.MILLISECONDS)
+          .completeOnTimeout(null, SAYING_MS, TimeUnit.MILLISECONDS)
           .join();
+      if (again && !Lifetime.isStopping()) {
+        CompletableFuture.runAsync(this::startAgain, threads)
+            .orTimeout(RESTART_MS, TimeUnit.MILLISECONDS)
+            .join();
+      }
     } finally {
       Runtime.getRuntime().halt(EXIT_CODE);
     }
+  }
+
+  private void startAgain() {
+    try {
+      if (readyFile != null) {
+        Files.deleteIfExists(readyFile);
+      }
+      Restart.run();
+      LOG.error("cannot start again: bash cannot be run");
+    } catch (IOException | LinkageError e) {
+      LOG.error("cannot start again: {}", e.toString());
+    }
+    ProcessLog.flush();
   }
 }

@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.metadata.raft.InstallRules;
 import io.lockstep.metadata.raft.RaftOptions;
 import io.lockstep.metadata.server.MetadataServerOptions;
+import io.lockstep.metadata.store.DamageNotes;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
@@ -45,6 +46,16 @@ record Joining(
     RaftOptions log = new RaftOptions(settings.logEntries(), false, install, settings.join());
     MasterDirectory.Glance known = MasterDirectory.glance(settings.data());
     String name = known.master().isEmpty() ? settings.name() : known.master();
+    if (known.joining() && known.others().isEmpty()) {
+      if (settings.join().isEmpty()) {
+        // It would lead an empty copy of the cluster.
+        throw UserError.failed(
+            "%s is damaged or lost: name the other masters with --join",
+            settings.data().resolve("masters"));
+      }
+      MasterDirectory.prepareToJoin(settings.data(), settings.join());
+      known = MasterDirectory.glance(settings.data());
+    }
     if (known.cluster() != 0) {
       MetadataServerOptions options =
           MetadataServerOptions.single(settings.data(), 0, Version.TEXT).named(name).withRaft(log);
@@ -100,7 +111,7 @@ record Joining(
   }
 
   /** Has the leader add this master. One that comes back does not wait for that. */
-  void join(String address) throws UserError {
+  void join(String address) throws UserError, IOException {
     List<String> all =
         Stream.of(settings.join(), others, List.of(address))
             .flatMap(List::stream)
@@ -108,6 +119,7 @@ record Joining(
             .toList();
     if (fresh) {
       ask(address, false, all);
+      MasterDirectory.onJoined(settings.data());
       LOG.info("master {} at {} is one of the masters", options.master(), address);
       return;
     }
@@ -116,7 +128,8 @@ record Joining(
             () -> {
               try {
                 ask(address, false, all);
-              } catch (UserError e) {
+                MasterDirectory.onJoined(settings.data());
+              } catch (UserError | IOException e) {
                 LOG.warn("{}", e.getMessage());
               }
             },
@@ -133,7 +146,9 @@ record Joining(
                     .setMaster(options.master())
                     .setAddress(address)
                     .setFresh(leaves)
-                    .setMastersMax(settings.mastersMax()))
+                    // A repaired master takes its own place again.
+                    .setMastersMax(
+                        new DamageNotes(settings.data()).isRejoining() ? 0 : settings.mastersMax()))
             .build();
     try (AdminConnection connection = connect(settings, masters)) {
       connection.ask(request, JOIN_NS);

@@ -26,6 +26,8 @@ public final class Lifetime {
   /** A parent writes this to the stdin of a daemon that shall outlive it. */
   public static final byte STAY = '\n';
 
+  private static final AtomicBoolean STOPPING = new AtomicBoolean();
+
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
@@ -67,6 +69,7 @@ public final class Lifetime {
    */
   public static void run(boolean stopWithStdin, Start start)
       throws IOException, UserError, Outcome, InterruptedException {
+    ProcessLog.detach();
     Lifetime lifetime = new Lifetime(null);
     Runtime.getRuntime().addShutdownHook(new Thread(lifetime::onShutdown, "stop"));
     if (stopWithStdin) {
@@ -85,6 +88,7 @@ public final class Lifetime {
       if (!started && lifetime.exitCode == 0) {
         lifetime.exitCode = 1;
       }
+      ProcessLog.flush();
     }
     // The shutdown hook ends the process.
     new CountDownLatch(1).await();
@@ -129,7 +133,13 @@ public final class Lifetime {
     System.exit(0);
   }
 
+  /** Whether this process was told to stop. */
+  static boolean isStopping() {
+    return STOPPING.get();
+  }
+
   private void onShutdown() {
+    STOPPING.set(true);
     Thread closer = new Thread(this::closeAll, "close");
     closer.setDaemon(true);
     closer.start();
@@ -140,6 +150,7 @@ public final class Lifetime {
     }
     boolean clean = !closer.isAlive();
     LOG.info(clean ? "stopped" : "stopped with something still closing");
+    ProcessLog.flush();
     // Halt instead of returning: after SIGTERM the JVM would exit with 143 despite a clean stop.
     Runtime.getRuntime().halt(clean ? exitCode : 1);
   }

@@ -6,6 +6,7 @@ import io.lockstep.wire.HostPort;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.netty.Credentials;
 import io.lockstep.wire.netty.Identity;
+import io.lockstep.wire.netty.ListenAddress;
 import io.lockstep.wire.netty.NettyServer;
 import io.lockstep.wire.netty.ServerOptions;
 import java.io.IOException;
@@ -32,7 +33,7 @@ record Listener(NettyServer server, String address) {
   record Place(String host, String announced, int port) {
     /** Refuses a place that does not go with the credentials. */
     void check(Credentials credentials) throws UserError, IOException {
-      InetAddress bound = InetAddress.getByName(host);
+      InetAddress bound = ListenAddress.onlyHere(host);
       if (credentials instanceof Credentials.Secret && !bound.isLoopbackAddress()) {
         throw UserError.misuse(
             "host is \"%s\", expected a loopback address (127.0.0.1): for others, the secret file"

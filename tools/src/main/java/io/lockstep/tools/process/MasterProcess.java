@@ -10,10 +10,13 @@ import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.raft.InstallRules;
 import io.lockstep.metadata.server.LeaderGate;
 import io.lockstep.metadata.server.MetadataServer;
+import io.lockstep.metadata.store.MasterDamage;
+import io.lockstep.metadata.store.RocksKvStore;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.LongReplies;
 import io.lockstep.tools.config.MasterSettings;
 import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.health.LeadPassing;
 import io.lockstep.tools.health.MasterReporter;
 import io.lockstep.tools.health.Reporter;
 import io.lockstep.tools.health.SelfCheck;
@@ -71,28 +74,37 @@ public final class MasterProcess {
   public record Rules(LeaseLimits limits, Supplier<LeaseRules> leases, InstallRules install) {
     public static final Rules PRODUCTION =
         new Rules(
-            LeaseLimits.of(Times.DEFAULT), () -> LeaseRules.PRODUCTION, InstallRules.PRODUCTION);
+            LeaseLimits.of(Times.DEFAULT, Runtime.getRuntime().maxMemory()),
+            () -> LeaseRules.PRODUCTION,
+            InstallRules.PRODUCTION);
   }
 
   /** Starts a master that follows {@code rules}. */
   public static void start(MasterSettings settings, Rules rules, Lifetime lifetime)
       throws IOException, UserError, InterruptedException {
     SelfCheck check = Endings.begin(settings.data(), settings.readyFile());
+    MasterRecovery recovery = new MasterRecovery(settings, check);
+    Fatal.INSTANCE.restartIf(recovery::tryNote);
     try {
-      start(settings, rules, lifetime, check);
+      start(settings, rules, lifetime, recovery);
     } catch (IOException | UserError | RuntimeException e) {
+      if (recovery.tryNote(e)) {
+        Fatal.INSTANCE.restart(MasterDamage.in(e).orElseThrow().getMessage());
+      }
       Endings.onFailedStart(check, e);
       throw e;
     }
   }
 
   private static void start(
-      MasterSettings settings, Rules rules, Lifetime lifetime, SelfCheck check)
+      MasterSettings settings, Rules rules, Lifetime lifetime, MasterRecovery recovery)
       throws IOException, UserError, InterruptedException {
     Credentials secret = SecretFile.read(settings.secretFile());
     Listener.Place place = new Listener.Place(settings.host(), settings.address(), settings.port());
     place.check(secret);
     ProcessLog.toFile(settings.logFile());
+    RocksKvStore.useCacheBytes(settings.dbCacheBytes());
+    recovery.run(place, secret);
     MetricsPort metrics = MetricsPort.open(settings.metrics(), lifetime);
     AgentThread agent =
         lifetime.closes(
@@ -123,15 +135,19 @@ public final class MasterProcess {
     new MasterCopy(peers, joining.options().master(), listener.address(), !joining.isNeeded())
         .refuse(joining.known());
     joining.leave(listener.address());
-    Reporter reporter =
+    MasterReporter reporter =
         new MasterReporter(
             settings.data(),
             joining.options().master(),
             listener.address(),
             joining.known(),
             peers);
-    lifetime.closes(check::sayFarewell);
-    startWatched(metadata, settings.data(), check, reporter);
+    LeadPassing lead = new LeadPassing(metadata);
+    recovery.check().whenProbed(tookNs -> reporter.onProbe(tookNs, lead));
+    lifetime.closes(lead::beforeStop);
+    // This comes first at a stop, so that no leader chooses a successor that is stopping, too.
+    lifetime.closes(recovery.check()::sayFarewell);
+    startWatched(metadata, settings.data(), recovery, reporter);
     metrics.watch(new MasterSampler(gate, counted.requests(), agent));
     if (credentials instanceof Credentials.Certificate) {
       Revocations revocations = new Revocations(server);
@@ -157,9 +173,13 @@ public final class MasterProcess {
   }
 
   private static void startWatched(
-      MetadataServer metadata, Path data, SelfCheck check, Reporter reporter) throws IOException {
+      MetadataServer metadata, Path data, MasterRecovery recovery, Reporter reporter)
+      throws IOException {
+    SelfCheck check = recovery.check();
     check.reportTo(reporter);
-    StartWatch watch = Endings.watchStart(data, check, () -> {});
+    StartWatch watch =
+        Endings.watchStart(
+            data, check, () -> {}, text -> recovery.tryNote(MasterDamage.ofState(text, null)));
     try (watch) {
       metadata.start();
     }

@@ -2,6 +2,7 @@ package io.lockstep.tools.process;
 
 import io.lockstep.core.Shell;
 import io.lockstep.fs.fuse.FuseControl;
+import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.MountPath;
 import io.lockstep.fs.fuse.MountTable;
@@ -75,6 +76,11 @@ public final class MountPoint {
     return MountTable.read().ofLockstepOn(directory);
   }
 
+  /** Frees the programs that hang in killed mounts of this directory, also in detached ones. */
+  public List<KilledMount> freeKilled() throws IOException {
+    return KilledMount.free(directory.toString()::equals);
+  }
+
   /**
    * Removes a mount whose process has died; processes that still wait for it get errors. A live
    * mount stays, however slow it is.
@@ -83,6 +89,7 @@ public final class MountPoint {
    * @throws UserError if the mount does not answer but may be alive
    */
   public void clearIfDead(Path records) throws IOException, UserError {
+    freeKilled();
     for (MountTable.Row row = row().orElse(null); row != null; row = row().orElse(null)) {
       switch (Liveness.of(directory)) {
         case ANSWERS -> {
@@ -103,7 +110,8 @@ public final class MountPoint {
    * Refuses to remove a silent mount that may be alive. Silence proves nothing: normally the kernel
    * ends a connection when its last descriptor is closed. But a mount that is killed while it drops
    * pages that are being read never closes it, as its thread waits for a page, and the page for an
-   * answer. So this checks whose mount it is, and which processes could still answer.
+   * answer. {@link #freeKilled} misses it if it has an earlier version, or no access to fusectl. So
+   * this checks whose mount it is, which processes could still answer, and that its own was killed.
    */
   private void refuseIfServed(MountTable.Row row, Path records) throws IOException, UserError {
     if (row.owner() != thisUser()) {
@@ -120,6 +128,12 @@ public final class MountPoint {
     List<Long> servers = FuseServers.of(row.device(), elsewhere);
     if (!servers.isEmpty()) {
       throw silent("of process " + servers.get(0));
+    }
+    if (MountRecord.naming(records, row).stream()
+        .filter(mount -> Path.of(mount.address()).equals(directory))
+        .noneMatch(mount -> KilledMount.isStuck(mount.process().pid()))) {
+      // It may live in another container.
+      throw silent("of an unknown process");
     }
   }
 
@@ -198,10 +212,15 @@ public final class MountPoint {
   private void abortConnection() throws IOException {
     Optional<MountTable.Row> row = MountTable.read().on(directory);
     if (row.isPresent()) {
-      Path abort = FuseControl.abortFile(row.get().device());
-      if (Files.isWritable(abort)) {
-        Files.writeString(abort, "1");
-      }
+      FuseControl.abort(row.get().device(), () -> isListed(row.get()));
+    }
+  }
+
+  private static boolean isListed(MountTable.Row row) {
+    try {
+      return MountTable.read().rows().contains(row);
+    } catch (IOException e) {
+      return false;
     }
   }
 

@@ -127,6 +127,7 @@ public final class MountProcess {
     } catch (IOException | UserError | Outcome | RuntimeException e) {
       if (process.mount == null) {
         LOG.error("this process cannot take over: {}", e.toString());
+        ProcessLog.flush();
         // An orderly end would close the session, whose locks and answers the next try needs.
         Runtime.getRuntime().halt(1);
       }

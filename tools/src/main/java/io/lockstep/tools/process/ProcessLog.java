@@ -4,15 +4,20 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.encoder.PatternLayoutEncoder;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.Appender;
 import ch.qos.logback.core.rolling.RollingFileAppender;
 import ch.qos.logback.core.rolling.RollingPolicyBase;
 import ch.qos.logback.core.rolling.RolloverFailure;
 import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
 import ch.qos.logback.core.util.FileSize;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,15 +36,40 @@ final class ProcessLog {
 
   private ProcessLog() {}
 
+  /** From now on, nobody waits for the log. The process must {@link #flush} it before it ends. */
+  static void detach() {
+    for (Appender<ILoggingEvent> direct : appenders()) {
+      root().addAppender(new QueuedAppender(direct));
+      root().detachAppender(direct);
+    }
+  }
+
+  static void flush() {
+    for (Appender<ILoggingEvent> each : appenders()) {
+      if (each instanceof QueuedAppender queue) {
+        queue.flush();
+      }
+    }
+  }
+
+  private static ch.qos.logback.classic.Logger root() {
+    return (ch.qos.logback.classic.Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
+  }
+
+  private static List<Appender<ILoggingEvent>> appenders() {
+    List<Appender<ILoggingEvent>> all = new ArrayList<>();
+    root().iteratorForAppenders().forEachRemaining(all::add);
+    return all;
+  }
+
   /** Sends all further log lines to {@code file}, unless it is null. */
   static void toFile(Path file) {
     if (file == null) {
       return;
     }
     LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
-    ch.qos.logback.classic.Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
-    root.detachAndStopAllAppenders();
-    root.addAppender(appender(context, file));
+    root().detachAndStopAllAppenders();
+    root().addAppender(new QueuedAppender(appender(context, file)));
     context.getLogger("io.lockstep").setLevel(Level.INFO);
   }
 
@@ -51,7 +81,23 @@ final class ProcessLog {
     appender.setRollingPolicy(new OlderFiles(file));
     appender.setTriggeringPolicy(bySize(context));
     appender.start();
+    if (hasUnreadableEnd(file)) {
+      // The kernel reads the last block before it appends, so every line would be lost.
+      appender.rollover();
+    }
     return appender;
+  }
+
+  private static boolean hasUnreadableEnd(Path file) {
+    if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
+      return false;
+    }
+    try (FileChannel log = FileChannel.open(file)) {
+      log.read(ByteBuffer.allocate(1), Math.max(0, log.size() - 1));
+      return false;
+    } catch (IOException e) {
+      return true;
+    }
   }
 
   static PatternLayoutEncoder encoder(LoggerContext context, String pattern) {

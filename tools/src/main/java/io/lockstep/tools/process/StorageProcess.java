@@ -1,6 +1,10 @@
 package io.lockstep.tools.process;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.lockstep.core.AgentThread;
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
@@ -8,6 +12,8 @@ import io.lockstep.storage.server.ReplicaRules;
 import io.lockstep.storage.server.StorageAgents;
 import io.lockstep.storage.server.StorageDaemon;
 import io.lockstep.storage.server.StorageDaemonOptions;
+import io.lockstep.storage.server.replicas.FreshStart;
+import io.lockstep.storage.store.CachedReads;
 import io.lockstep.storage.store.Holes;
 import io.lockstep.storage.store.RocksRows;
 import io.lockstep.storage.store.StorageDirectory;
@@ -16,6 +22,7 @@ import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.config.StorageSettings;
 import io.lockstep.tools.health.BlockDevice;
 import io.lockstep.tools.health.DaemonReporter;
+import io.lockstep.tools.health.FlushMeter;
 import io.lockstep.tools.health.SelfCheck;
 import io.lockstep.tools.health.StartWatch;
 import io.lockstep.tools.metrics.StorageSampler;
@@ -93,17 +100,22 @@ public final class StorageProcess {
                   options(settings, rules),
                   peers,
                   agents,
-                  failure -> stop.accept(failure.getMessage()),
-                  new StorageDaemon.Parts(RocksRows::new, rules.replicas())));
+                  failure -> onRunEnded(failure, stop),
+                  new StorageDaemon.Parts(
+                      directory -> new RocksRows(directory, settings.dbCacheBytes()),
+                      rules.replicas())));
     } catch (Outcome e) {
+      if (e.code() == ErrorCode.CORRUPT) {
+        check.onDamage(e.getMessage());
+      }
       if (Endings.onFailedStart(check, e).getKind() != DownReason.Kind.FAILED) {
         reportUnopened(settings, secret, check);
       }
       throw e;
     }
     PrivateDirectory.tighten(settings.data());
-    if (!settings.name().isEmpty()) {
-      Files.writeString(nameFile(settings), settings.name() + "\n");
+    if (!settings.name().isEmpty() && !settings.name().equals(storedName(settings.data()))) {
+      DurableFiles.replace(nameFile(settings.data()), (settings.name() + "\n").getBytes(UTF_8));
     }
     Credentials credentials = secret.withCluster(daemon.cluster());
     Identity identity = Identity.storage(daemon.daemon(), daemon.incarnation());
@@ -111,6 +123,7 @@ public final class StorageProcess {
         lifetime.closes(new NettyPeers(ClientOptions.plain(identity, credentials, Fatal.INSTANCE)));
     peers.set(connections);
     daemon.holdHeartbeatsWhile(check::isDown);
+    reportFlushes(settings.data(), check, daemon);
     check.watch(
         new DaemonReporter(
             settings.data(),
@@ -146,6 +159,12 @@ public final class StorageProcess {
         });
     Ready.write("storage", listener.address(), settings.readyFile());
     Holes.prepare();
+    CachedReads.prepare();
+  }
+
+  private static void reportFlushes(Path data, SelfCheck check, StorageDaemon daemon) {
+    FlushMeter meter = new FlushMeter(BlockDevice.below(data), daemon::counters, System.nanoTime());
+    check.whenProbed(tookNs -> daemon.onFlush(meter.onProbe(tookNs, System.nanoTime())));
   }
 
   /** Tells the masters why the directory cannot be opened, if it still says whose it is. */
@@ -164,17 +183,36 @@ public final class StorageProcess {
     }
   }
 
-  private static Path nameFile(StorageSettings settings) {
-    return settings.data().resolve("name");
+  private static void onRunEnded(Outcome cause, Consumer<String> stop) {
+    if (cause.code() == FreshStart.RESTART) {
+      Fatal.INSTANCE.restart(cause.getMessage());
+    } else {
+      stop.accept(cause.getMessage());
+    }
+  }
+
+  private static Path nameFile(Path data) {
+    return data.resolve("name");
+  }
+
+  /** Empty if the file is missing, torn or unreadable. */
+  private static String storedName(Path data) {
+    try {
+      String line = Files.readString(nameFile(data));
+      return line.matches("[A-Za-z0-9._-]+\n") ? line.trim() : "";
+    } catch (IOException e) {
+      return "";
+    }
   }
 
   /** The configured name, else the stored one, else that of the directory. */
-  private static String name(StorageSettings settings) throws IOException {
+  private static String name(StorageSettings settings) {
     if (!settings.name().isEmpty()) {
       return settings.name();
     }
-    if (Files.isRegularFile(nameFile(settings))) {
-      return Files.readString(nameFile(settings)).trim();
+    String stored = storedName(settings.data());
+    if (!stored.isEmpty()) {
+      return stored;
     }
     Path directory = settings.data().toAbsolutePath().normalize().getFileName();
     return directory == null ? "" : directory.toString().replaceAll("[^A-Za-z0-9._-]", "-");

@@ -1,5 +1,6 @@
 package io.lockstep.tools.quickstart;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.store.MasterDirectory;
@@ -7,6 +8,7 @@ import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -30,7 +32,7 @@ record DirectoryOwners(long master, Map<String, Long> storages) {
     // Read the master's directory last: a master stores its cluster id before any daemon learns it.
     Map<String, Long> storages = new TreeMap<>();
     for (String role : directory.storages()) {
-      long cluster = StorageDirectory.clusterOf(directory.data(role));
+      long cluster = clusterOfStorage(directory.data(role));
       if (cluster != 0) {
         storages.put(role, cluster);
       }
@@ -88,5 +90,17 @@ record DirectoryOwners(long master, Map<String, Long> storages) {
           }
         });
     return String.join(", ", words);
+  }
+
+  /** 0 also if its identity is damaged: the daemon's own start tells that to {@code doctor}. */
+  private static long clusterOfStorage(Path data) throws IOException, Outcome {
+    try {
+      return StorageDirectory.clusterOf(data);
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.CORRUPT) {
+        throw e;
+      }
+      return 0;
+    }
   }
 }

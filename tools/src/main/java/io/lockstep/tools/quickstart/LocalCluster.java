@@ -1,9 +1,11 @@
 package io.lockstep.tools.quickstart;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.DatabaseCacheFile;
 import io.lockstep.tools.cluster.MetricsPorts;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.records.ProcessIdentity;
@@ -28,6 +30,7 @@ import java.util.function.Consumer;
  */
 public final class LocalCluster {
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(30);
+
   private static final long TERMINATE_NS = TimeUnit.SECONDS.toNanos(25);
   private static final long KILL_NS = TimeUnit.SECONDS.toNanos(5);
 
@@ -185,7 +188,8 @@ public final class LocalCluster {
    */
   public List<String> adopt(String role) throws IOException, UserError {
     Optional<ProcessIdentity> other = live(role);
-    if (other.isPresent()) {
+    // A process that has started itself again finds its own record.
+    if (other.isPresent() && !other.get().equals(ProcessIdentity.current())) {
       throw UserError.failed(
           "%s runs already, as process %d; next: lockstep cluster stop --dir %s",
           role, other.get().pid(), Shell.quote(directory.top()));
@@ -211,26 +215,32 @@ public final class LocalCluster {
     options.add("--ready-file=" + directory.readyFile(role));
     options.add("--log-file=" + directory.logFile(role));
     options.addAll(new MetricsPorts(directory).arguments(role));
+    options.addAll(new DatabaseCacheFile(directory).arguments(role));
     return options;
   }
 
   /** Waits until the process is ready. */
   public ReadyFile awaitReady(String role, long timeoutNs) throws IOException, UserError {
     StartDeadline deadline = new StartDeadline(timeoutNs, System.nanoTime());
+
     while (true) {
       Optional<ReadyFile> ready = ready(role);
       if (ready.isPresent()) {
         return ready.get();
       }
       Optional<ProcessIdentity> live = live(role);
+
       if (live.isEmpty()) {
         throw UserError.failed("%s did not start: %s", role, lastWords(role));
       }
       checkMastersRun();
       if (deadline.isOver(Path.of("/proc/" + live.get().pid()), System.nanoTime())) {
         throw UserError.failed(
-            "%s is not ready after %d s; its log is %s",
-            role, TimeUnit.NANOSECONDS.toSeconds(timeoutNs), directory.logFile(role));
+            "%s is not ready after %d s%s; its log is %s",
+            role,
+            TimeUnit.NANOSECONDS.toSeconds(timeoutNs),
+            directory.whyEnded(role).map(why -> ": " + why.getText()).orElse(""),
+            directory.logFile(role));
       }
       LockSupport.parkNanos(POLL_NS);
     }
@@ -304,7 +314,7 @@ public final class LocalCluster {
       return reason.get().getText();
     }
     Path file = directory.errorFile(role);
-    List<String> lines = Files.exists(file) ? Files.readAllLines(file) : List.of();
+    List<String> lines = DurableFiles.textOrEmpty(file).lines().toList();
     for (int i = lines.size() - 1; i >= 0; i--) {
       if (lines.get(i).startsWith("lockstep: ")) {
         return lines.get(i).substring("lockstep: ".length());

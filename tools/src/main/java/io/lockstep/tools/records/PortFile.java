@@ -1,14 +1,13 @@
 package io.lockstep.tools.records;
 
+import io.lockstep.core.DurableFiles;
 import io.lockstep.tools.UserError;
+import io.lockstep.wire.netty.ListenAddress;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -54,18 +53,22 @@ public final class PortFile {
   /** The stored port, or 0. */
   public int kept() throws IOException {
     try {
-      int port = Integer.parseInt(Files.readString(file).trim());
+      int port = Integer.parseInt(DurableFiles.textOrEmpty(file).trim());
       return port >= 1 && port <= 65_535 ? port : 0;
-    } catch (NoSuchFileException | NumberFormatException e) {
+    } catch (NumberFormatException e) {
       return 0;
     }
   }
 
   public void keep(int port) throws IOException {
+    if (kept() == port) {
+      return;
+    }
     Files.createDirectories(file.getParent());
     Path fresh = file.resolveSibling(file.getFileName() + ".new");
     Files.writeString(fresh, port + "\n");
-    Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
+    DurableFiles.sync(fresh);
+    DurableFiles.move(fresh, file);
   }
 
   /** Waits for a moment, because the sockets of a killed process briefly outlive it. */
@@ -83,7 +86,7 @@ public final class PortFile {
   static boolean isFree(String host, int port) {
     try (ServerSocket probe = new ServerSocket()) {
       probe.setReuseAddress(true);
-      probe.bind(new InetSocketAddress(InetAddress.getByName(host), port));
+      probe.bind(new InetSocketAddress(ListenAddress.forOthers(host), port));
       return true;
     } catch (IOException e) {
       return false;

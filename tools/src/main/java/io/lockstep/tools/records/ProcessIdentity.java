@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * Identifies a process by its pid and start time, so that a later process with the same pid is
@@ -18,7 +19,10 @@ import java.util.Optional;
 public record ProcessIdentity(long pid, long startTicks, String boot) {
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final int STATE_INDEX = 0;
+  private static final int THREADS_INDEX = 17;
   private static final int START_TICKS_INDEX = 19;
+  private static final int EXEC_LOOKS = 100;
+  private static final long LOOK_NS = 5_000_000;
 
   public static ProcessIdentity current() {
     long pid = ProcessHandle.current().pid();
@@ -28,11 +32,20 @@ public record ProcessIdentity(long pid, long startTicks, String boot) {
 
   /** The process that has this pid now; empty if there is none, or only a zombie. */
   public static Optional<ProcessIdentity> of(long pid) {
+    return of(pid, EXEC_LOOKS);
+  }
+
+  private static Optional<ProcessIdentity> of(long pid, int looks) {
     try {
       String stat = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
       // The name in parentheses may contain anything, so parse the fields after it.
       String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
       if (fields[STATE_INDEX].equals("Z") || fields[STATE_INDEX].equals("X")) {
+        if (looks > 0 && !fields[THREADS_INDEX].equals("1")) {
+          // While a process starts itself again, its first thread is a zombie for a moment.
+          LockSupport.parkNanos(LOOK_NS);
+          return of(pid, looks - 1);
+        }
         return Optional.empty();
       }
       return Optional.of(

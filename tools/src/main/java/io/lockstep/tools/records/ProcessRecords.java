@@ -1,8 +1,8 @@
 package io.lockstep.tools.records;
 
+import io.lockstep.core.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.LinkedHashMap;
@@ -10,6 +10,8 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Records the processes and mounts of a cluster in the file {@code records} of its run directory.
@@ -26,7 +28,12 @@ import java.util.Set;
  * <p>Immutable.
  */
 public final class ProcessRecords {
-  private static final int PROCESS_FIELDS = 5;
+  /** Version 0.4 has appended right behind the zeros of a power cut. */
+  private static final Pattern PROCESS =
+      Pattern.compile("(?:.*\\x00)?process (\\d{1,18}) (\\d{1,18}) (\\S+) ([^\\s\\x00]+)");
+
+  /** Ends a line that a power cut has left unfinished. The rest could name another directory. */
+  private static final String TORN = " (torn)";
 
   private final Path file;
 
@@ -48,9 +55,10 @@ public final class ProcessRecords {
 
   private void append(String line) throws IOException {
     Files.createDirectories(file.getParent());
+    String before = text();
     Files.writeString(
         file,
-        line + "\n",
+        (before.isEmpty() || before.endsWith("\n") ? "" : TORN + "\n") + line + "\n",
         StandardOpenOption.CREATE,
         StandardOpenOption.WRITE,
         StandardOpenOption.APPEND);
@@ -60,11 +68,12 @@ public final class ProcessRecords {
   public Map<String, ProcessIdentity> processes() throws IOException {
     Map<String, ProcessIdentity> newest = new LinkedHashMap<>();
     for (String line : lines()) {
-      String[] fields = line.split(" ");
-      if (fields.length == PROCESS_FIELDS && fields[0].equals("process")) {
+      Matcher fields = PROCESS.matcher(line);
+      if (fields.matches()) {
         newest.put(
-            fields[4],
-            new ProcessIdentity(Long.parseLong(fields[1]), Long.parseLong(fields[2]), fields[3]));
+            fields.group(4),
+            new ProcessIdentity(
+                Long.parseLong(fields.group(1)), Long.parseLong(fields.group(2)), fields.group(3)));
       }
     }
     return newest;
@@ -78,7 +87,7 @@ public final class ProcessRecords {
   public Set<Path> mounts() throws IOException {
     Set<Path> mounts = new LinkedHashSet<>();
     for (String line : lines()) {
-      if (line.startsWith("mount ")) {
+      if (line.startsWith("mount ") && line.indexOf(0) < 0) {
         mounts.add(Path.of(line.substring("mount ".length())));
       }
     }
@@ -91,10 +100,14 @@ public final class ProcessRecords {
   }
 
   private Iterable<String> lines() throws IOException {
-    try {
-      return Files.readAllLines(file);
-    } catch (NoSuchFileException e) {
-      return Set.of();
-    }
+    String text = text();
+    return text.substring(0, text.lastIndexOf('\n') + 1)
+        .lines()
+        .filter(line -> !line.endsWith(TORN))
+        .toList();
+  }
+
+  private String text() throws IOException {
+    return DurableFiles.textOrEmpty(file);
   }
 }

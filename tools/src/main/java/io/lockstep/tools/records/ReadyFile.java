@@ -3,10 +3,10 @@ package io.lockstep.tools.records;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Objects;
@@ -91,11 +91,7 @@ public record ReadyFile(
 
   /** The content of the file, if there is one. */
   static Optional<ReadyFile> read(Path file) throws IOException {
-    try {
-      return fromJson(Files.readString(file));
-    } catch (NoSuchFileException e) {
-      return Optional.empty();
-    }
+    return fromJson(DurableFiles.textOrEmpty(file));
   }
 
   String toJson() throws IOException {

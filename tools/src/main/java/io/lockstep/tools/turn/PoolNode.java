@@ -10,7 +10,7 @@ import java.util.HexFormat;
  *
  * @param name the node's name
  * @param zone empty = none
- * @param cordoned every drain begins with a cordon
+ * @param cordoned whether a drain may follow: the node is cordoned, or an autoscaler removes it
  * @param pod the state of the pod that runs its machine
  * @param outdated whether that pod differs from the template of its DaemonSet
  * @param takesMaster whether that pod starts a master on request; those of version 0.3 do not

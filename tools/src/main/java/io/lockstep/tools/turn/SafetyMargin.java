@@ -33,7 +33,11 @@ public final class SafetyMargin {
   private final Set<ByteString> members = new HashSet<>();
 
   /** One replica set, with the machine of each member that is in step. Immutable. */
-  private record Copies(VolumeRow volume, List<String> machines, List<String> inStep) {}
+  private record Copies(
+      VolumeRow volume,
+      List<String> machines,
+      List<String> inStep,
+      Map<ByteString, Boolean> wholeByDaemon) {}
 
   /**
    * @param masters as the leader lists them; a master has the name of its machine
@@ -59,15 +63,18 @@ public final class SafetyMargin {
         continue;
       }
       for (SetConfigMessage set : volume.getSetsList()) {
-        Copies copies = new Copies(volume, new ArrayList<>(), new ArrayList<>());
+        Copies copies = new Copies(volume, new ArrayList<>(), new ArrayList<>(), new HashMap<>());
         for (MemberMessage member : set.getMembersList()) {
           DaemonRow daemon =
               daemons.getOrDefault(member.getDaemon(), DaemonRow.getDefaultInstance());
           members.add(member.getDaemon());
           copies.machines.add(machineOf(daemon));
-          if (set.getOpen()
-              && serves(daemon, member)
-              && sound.get(daemon.getDaemon()).contains(set.getSet())) {
+          boolean whole =
+              set.getOpen()
+                  && serves(daemon, member)
+                  && sound.get(daemon.getDaemon()).contains(set.getSet());
+          copies.wholeByDaemon.put(member.getDaemon(), whole);
+          if (whole) {
             copies.inStep.add(machineOf(daemon));
           }
         }
@@ -89,7 +96,7 @@ public final class SafetyMargin {
     return replica.getState().equals("LIVE")
         && !replica.getHealing()
         && replica.getMissingObjects() == 0
-        && replica.getScrub().getLostBlocks() == 0
+        && replica.getScrub().getLostBlocks() + replica.getScrub().getPostponedBlocks() == 0
         && !replica.getScrub().getRebuilt();
   }
 
@@ -151,6 +158,20 @@ public final class SafetyMargin {
    */
   public Optional<String> objectionToLosing(Set<String> machines) {
     return faultBeside(machines).or(() -> dependenceOn(machines));
+  }
+
+  /**
+   * Whether each set on this daemon has {@code min-replicas} whole copies beside the stopped ones.
+   */
+  public boolean staysWritable(ByteString daemon, Set<ByteString> stopped) {
+    return sets.stream()
+        .filter(set -> set.wholeByDaemon.containsKey(daemon))
+        .allMatch(
+            set ->
+                set.wholeByDaemon.entrySet().stream()
+                        .filter(copy -> copy.getValue() && !stopped.contains(copy.getKey()))
+                        .count()
+                    >= Math.max(1, set.volume.getMinReplicas()));
   }
 
   private static long countBeside(List<String> all, Set<String> machines) {

@@ -189,6 +189,15 @@ class DiagnosisTest {
   }
 
   @Test
+  void noFileIsToBeDeletedWhileAReplicaMayHaveItsBlocks() {
+    DaemonRow.Builder row = daemon(ONE, "storage-1", true).toBuilder();
+    row.getReplicasBuilder(0).getScrubBuilder().setLostBlocks(1).setPostponedBlocks(1);
+    assertThat(Diagnosis.damage(withSet(MemberMode.ERR, row), DiagnosisTest::file, ""))
+        .hasSize(2)
+        .noneMatch(each -> each.next().contains("delete"));
+  }
+
+  @Test
   void daemonOfAnotherClusterCountsForAWhile() {
     ForeignDaemonRow.Builder row = ForeignDaemonRow.newBuilder().setDaemon(NEW).setCluster(255);
     ClusterStatusReply status =

@@ -104,6 +104,30 @@ class HealCommandTest {
   }
 
   @Test
+  void timeLeftCountsBytesAndFiles() {
+    ReplicaRow.Builder healing = ReplicaRow.newBuilder().setHealing(true).setHealMs(2000);
+    healing.getScrubBuilder().setRebuilt(true);
+    ReplicaRow.Builder source = ReplicaRow.newBuilder().setObjects(1).setBytes(1L << 40);
+
+    // The first block foretells nothing.
+    assertThat(leftMs(healing.setHealCopiedBytes(4096), source)).isZero();
+    // A tenth of one sparse image.
+    assertThat(leftMs(healing.setHealCopiedBytes(1L << 30), source.setAllocatedBytes(10L << 30)))
+        .isBetween(17_900L, 18_100L);
+    // The image is done, and 4096 small files take as long as 1 GiB.
+    healing.setHealDone(1).setHealTotal(1).setObjects(1).setHealCopiedBytes(10L << 30);
+    assertThat(leftMs(healing, source.setObjects(4097))).isBetween(190L, 210L);
+    // The small files are done, and the image is left.
+    healing.setHealDone(4096).setHealTotal(4097).setObjects(4097).setHealCopiedBytes(0);
+    assertThat(leftMs(healing, source)).isBetween(19_900L, 20_100L);
+  }
+
+  private long leftMs(ReplicaRow.Builder healing, ReplicaRow.Builder source) {
+    DaemonRow.Builder other = daemon(ByteString.copyFromUtf8("fedcba9876543210"), source);
+    return view(2, MemberMode.WO, daemon(DAEMON, healing), other).members().get(0).healLeftMs();
+  }
+
+  @Test
   void healOnAFullDiskPromisesNoTime() {
     ReplicaRow.Builder healing =
         ReplicaRow.newBuilder().setHealing(true).setHealDone(1).setHealTotal(9).setHealMs(2000);

@@ -40,6 +40,8 @@ class EntriesTest {
     assertThat(settings.machine()).isEqualTo("rack-1");
     assertThat(settings.zone()).isEqualTo("east");
     assertThat(settings.readyFile()).isNull();
+    assertThat(settings.dbCacheBytes()).isEqualTo(16L << 20);
+    assertThat(read(GOOD + "db-cache: 4GiB\n").dbCacheBytes()).isEqualTo(4L << 30);
   }
 
   @Test
@@ -58,10 +60,11 @@ class EntriesTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "prot: 1 | unknown key \"prot\" (known: address, class, data, host, log-file, machine, masters,"
-            + " metrics, name, port, quarantine-days, ready-file, scrub-days, scrub-mib,"
+        "prot: 1 | unknown key \"prot\" (known: address, class, data, db-cache, host, log-file, machine,"
+            + " masters, metrics, name, port, quarantine-days, ready-file, scrub-days, scrub-mib,"
             + " secret-file, zone)",
         "port: 65536 | port is \"65536\", expected a whole number from 0 to 65535",
+        "db-cache: 1MiB | db-cache is \"1MiB\"",
         "port: many | port is \"many\", expected a whole number from 0 to 65535",
         "port: 1.5 | port is \"1.5\", expected a whole number from 0 to 65535",
         "host: 'a b' | host is \"a b\", expected a host name or address",

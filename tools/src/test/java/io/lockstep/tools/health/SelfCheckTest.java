@@ -2,13 +2,20 @@ package io.lockstep.tools.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.tools.records.ProcessIdentity;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.DownReason.Kind;
+import io.lockstep.wire.netty.Identity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -49,6 +56,23 @@ class SelfCheckTest {
     assertThat(left.getText()).contains(text);
     assertThat(words.file()).hasSize(reserved);
     assertThat(words.of(new ProcessIdentity(1, 1, "another"))).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"NOT_LEADER, 2", "DISCONNECTED, 1"})
+  void stopIsReportedAgainIfTheLeadIsBeingPassedOn(ErrorCode first, int expected) {
+    AtomicInteger reports = new AtomicInteger();
+    Peer master =
+        (request, payload, timeoutNs, onReply) ->
+            onReply.onReply(
+                reports.incrementAndGet() == 1 ? Replies.failure(first, "") : Replies.OK, payload);
+    Identity self = Identity.storage(UUID.randomUUID(), 1);
+    SelfCheck check = new SelfCheck(top, null);
+    check.watch(new DaemonReporter(top, List.of("master"), address -> master, self), reason -> {});
+
+    check.sayFarewell();
+
+    assertThat(reports).hasValue(expected);
   }
 
   @Test

@@ -3,19 +3,15 @@ package io.lockstep.tools.it;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.it.TestCluster.Said;
 import io.lockstep.tools.process.MountPoint;
-import io.lockstep.tools.records.ProcessIdentity;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,9 +20,6 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 class DeadMountIT extends ClusterCase {
   private static final String STORAGE = TestCluster.storage(1);
-
-  /** The number of read(2) on x86-64 and on arm64. */
-  private static final Set<String> READ_CALLS = Set.of("0", "63");
 
   @BeforeAll
   static void start() throws Exception {
@@ -94,86 +87,116 @@ class DeadMountIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
+  void silentMountOfAHiddenProcessIsNotAborted() throws Exception {
+    Path point = cluster.mount("mount-hidden", VOLUME);
+    // Private copies of other mounts would keep those alive after their unmount.
+    String dropOthers =
+        "findmnt -lnt fuse.lockstep -o TARGET | grep -vxF \"$0\" | xargs -r umount -icl; \"$@\"";
+    cluster.freeze("mount-hidden");
+    Said said;
+    try {
+      said =
+          TestCluster.runProgram(
+              Map.of("HOME", Files.createTempDirectory(cluster.top(), "home").toString()),
+              List.of(
+                  "unshare",
+                  "--pid",
+                  "--fork",
+                  "--mount-proc",
+                  "--propagation=private",
+                  "sh",
+                  "-c",
+                  dropOthers,
+                  point.toString(),
+                  TestCluster.launcher().toString(),
+                  "mount",
+                  VOLUME,
+                  point.toString(),
+                  "--dir=" + cluster.top()));
+    } finally {
+      cluster.resume("mount-hidden");
+    }
+    assertThat(said.err()).contains("of an unknown process", "umount --force " + point);
+    Files.writeString(point.resolve("hidden"), "works");
+    cluster.stop("mount-hidden");
+  }
+
+  @Test
   void mountThatWasKilledWhileItDroppedPagesIsReplacedByTheNext() throws Exception {
     Path here = cluster.beginMount("mount-a", VOLUME);
     Path there = cluster.mount("mount-b", VOLUME);
     cluster.ready("mount-a");
-    Files.writeString(there.resolve("file"), "text");
-    // Otherwise the reader may wait for the writer's lease, and then no page of it is dropped.
-    cluster.eventually("the write has ended everywhere", 60, cluster::hasNoMark);
-    assertThat(here.resolve("file")).hasContent("text");
-    // The lease stays, and the next read needs the storage daemon.
-    TestCluster.shell("dd if=\"$1\" iflag=nocache count=0 status=none", here.resolve("file"));
-    ProcessIdentity dying = cluster.process("mount-a");
-    Process reader = null;
-    Process writer = null;
-    cluster.freeze(STORAGE);
-    try {
-      Process reading = sh("exec cat \"$0\" >/dev/null", here.resolve("file"));
-      reader = reading;
-      cluster.eventually(
-          "the reader waits for a page, else INCONCLUSIVE",
-          10,
-          () -> waitsInARead(reading, here.resolve("file")));
-      // Its lease is recalled, so the first mount drops what it reads.
-      writer = sh("echo more >>\"$0\"", there.resolve("file"));
-      cluster.eventually(
-          "a page is dropped while it is read, else INCONCLUSIVE", 10, () -> isStuck(dying));
-      killWatchers(dying);
-      cluster.kill("mount-a");
-    } finally {
-      cluster.resume(STORAGE);
+    for (boolean detached : List.of(false, true)) {
+      try (StuckMount stuck = new StuckMount(cluster, cluster.process("mount-a"), here)) {
+        stuck.kill(there, STORAGE);
+        stuck.killHelpers();
+        KilledMount found = killedOn(here).get(0);
+        if (detached) {
+          TestCluster.shell("umount -icl \"$1\"", here);
+        }
+        stuck.assertHangs();
+        cluster.mount("mount-a", VOLUME);
+        stuck.assertFreed();
+        assertThat(found.tryFree()).as("the next mount may have its number").isFalse();
+        stuck.awaitWriter();
+        assertThat(here.resolve("file-" + found.pid())).content().startsWith("text");
+      }
     }
-    assertThat(reader.isAlive()).as("the reader waits").isTrue();
-    cluster.mount("mount-a", VOLUME);
-    assertThat(reader.waitFor(10, TimeUnit.SECONDS)).as("the reader ends").isTrue();
-    assertThat(reader.exitValue()).isNotZero();
-    assertThat(writer.waitFor(60, TimeUnit.SECONDS)).as("the writer ends").isTrue();
-    assertThat(here.resolve("file")).content().startsWith("text");
     cluster.stop("mount-a");
     cluster.stop("mount-b");
   }
 
-  private static Process sh(String script, Path file) throws IOException {
-    return new ProcessBuilder("sh", "-c", script, file.toString()).inheritIO().start();
-  }
+  @Test
+  void detachedMountIsFoundAndFreedOnlyWhenItsKeeperIsDeadToo() throws Exception {
+    Path there = cluster.beginMount("mount-d", VOLUME);
+    Path here = new KeptMount(cluster, "mount-c", "handover").point();
+    cluster.ready("mount-d");
+    try (StuckMount stuck = new StuckMount(cluster, cluster.process("mount-c"), here)) {
+      stuck.kill(there, STORAGE);
+      TestCluster.shell("umount -icl \"$1\"", here);
+      assertThat(new MountPoint(here).freeKilled()).as("the keeper lives").isEmpty();
+      stuck.killHelpers();
+      assertThat(new MountPoint(there).freeKilled()).as("another directory").isEmpty();
+      Said doctor = withoutCluster("doctor");
+      assertThat(doctor.out()).contains("was killed", "lockstep umount --force " + here);
+      assertThat(doctor.exitCode()).isOne();
+      stuck.assertHangs();
 
-  /**
-   * Returns whether the process sleeps in read(2) of that file. Its page is then locked, because
-   * the request was sent.
-   */
-  private static boolean waitsInARead(Process process, Path file) throws IOException {
-    Path proc = Path.of("/proc/" + process.pid());
-    String[] call = Files.readString(proc.resolve("syscall")).split(" ");
-    if (!READ_CALLS.contains(call[0]) || !stat(proc).contains(") D ")) {
-      return false;
+      Said umount = withoutCluster("umount", "--force", here.toString());
+      assertThat(umount.exitCode()).as(umount.err()).isZero();
+      stuck.assertFreed();
+      assertThat(killedOn(here)).isEmpty();
+      stuck.awaitWriter();
     }
-    Path open = proc.resolve("fd").resolve(Integer.decode(call[1]).toString());
-    return Files.readSymbolicLink(open).equals(file);
+    forceSparesANewerMount(there);
+    cluster.stop("mount-d");
   }
 
-  private static boolean isStuck(ProcessIdentity process) throws IOException {
-    try (Stream<Path> tasks = Files.list(Path.of("/proc/" + process.pid() + "/task"))) {
-      return tasks
-          .map(DeadMountIT::stat)
-          .anyMatch(stat -> stat.matches("(?s).*\\(fuse-inv.*\\) D .*"));
+  private static void forceSparesANewerMount(Path there) throws Exception {
+    Path here = cluster.mount("mount-e", VOLUME);
+    try (StuckMount stuck = new StuckMount(cluster, cluster.process("mount-e"), here)) {
+      stuck.kill(there, STORAGE);
+      stuck.killHelpers();
+      TestCluster.shell("umount -icl \"$1\" && mount --bind \"$2\" \"$1\"", here, there);
+      assertThat(withoutCluster("umount", "--force", here.toString()).err())
+          .contains("is freed", "another mount now");
+      stuck.assertFreed();
+      stuck.awaitWriter();
+      assertThat(new MountPoint(here).isMounted()).isTrue();
+      TestCluster.shell("umount -ic \"$1\"", here);
     }
   }
 
-  /** Returns the kernel's line about a thread, or nothing if the thread has ended meanwhile. */
-  private static String stat(Path task) {
-    try {
-      return Files.readString(task.resolve("stat"));
-    } catch (IOException e) {
-      return "";
-    }
+  private static List<KilledMount> killedOn(Path point) {
+    return KilledMount.all().stream()
+        .filter(mount -> mount.directory().equals(point.toString()))
+        .toList();
   }
 
-  /** Kills the child processes that would abort the connection of this mount when it dies. */
-  private static void killWatchers(ProcessIdentity process) {
-    ProcessHandle.of(process.pid())
-        .orElseThrow()
-        .children()
-        .forEach(ProcessHandle::destroyForcibly);
+  /** In a new home, which has no record of any mount either. */
+  private static Said withoutCluster(String... words) throws Exception {
+    Path home = Files.createTempDirectory(cluster.top(), "home");
+    return TestCluster.run(Map.of("HOME", home.toString()), List.of(words));
   }
 }

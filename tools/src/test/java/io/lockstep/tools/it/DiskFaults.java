@@ -38,6 +38,7 @@ final class DiskFaults {
   private static final int PREFIX_BYTES = 1024;
   private static final int PART_AT = PREFIX_AT + PREFIX_BYTES;
   private static final int PART_BYTES = 256;
+  private static final int DELAY_AT = PART_AT + PART_BYTES;
   private static final int PAGE_BYTES = 4096;
 
   /** Stands in place of an errno: the sync does nothing and reports success. */
@@ -102,9 +103,16 @@ final class DiskFaults {
     page.putInt(CALLS_AT, call.bit);
   }
 
+  /** Makes each sync below {@code prefix} only wait so long. */
+  void delaySyncs(int delayMs, Path prefix) {
+    page.putInt(DELAY_AT, delayMs);
+    begin(Call.SYNC, NOTHING, prefix, "");
+  }
+
   /** Ends the fault, and returns how many calls it made fail. */
   long end() {
     page.putInt(CALLS_AT, 0);
+    page.putInt(DELAY_AT, 0);
     return hits();
   }
 

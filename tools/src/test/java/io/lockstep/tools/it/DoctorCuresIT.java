@@ -104,6 +104,19 @@ class DoctorCuresIT extends ClusterCase {
   // ---- storage daemons
 
   @Test
+  void identityOfADaemonIsDamaged() throws Exception {
+    Path data = cluster.directory().data(STORAGE);
+    cluster.kill(STORAGE);
+    Files.write(data.resolve("identity"), new byte[40]);
+    assertThat(operator.tries(START + " " + top).exitCode()).isEqualTo(1);
+
+    String next = operator.finds(STORAGE, "identity", "move " + data + " away");
+    Files.move(data, top.resolve("without-identity"));
+    operator.types(Operator.command(next, START));
+    operator.findsNothing();
+  }
+
+  @Test
   void storageIsKilledStoppedOrSuspended() throws Exception {
     cluster.kill(STORAGE);
     operator.cures(STORAGE + " is dead", "it was killed", START);

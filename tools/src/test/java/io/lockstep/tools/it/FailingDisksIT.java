@@ -258,18 +258,15 @@ class FailingDisksIT {
   }
 
   @Test
-  void startThatSpinsEndsAndSaysWhy() throws Exception {
+  void damagedManifestsNeedNoCommand() throws Exception {
     ash.types("lockstep cluster stop");
     oak.finds("master ash is dead", "told to stop", "on ash: lockstep cluster start");
     damageManifests(disk);
     damageManifests(directory(3).data(ClusterDirectory.MASTER));
     shows(ash, "lockstep cluster start");
-    String next = oak.finds("master ash is dead", "MANIFEST", "master repair");
-    ash.types(Operator.command(next, "master repair"));
-    shows(ash, Operator.command(next, "cluster start"));
-    next = oak.finds("is dead", disk + "/lockstep/db/MANIFEST", "move " + disk);
-    Files.move(disk.resolve("lockstep"), disk.resolve("damaged"));
-    ash.types(Operator.command(next, "storage add"));
-    ash.cures("came back with an empty directory", "", "storage replace");
+    Operator.await(
+        () ->
+            assertThat(oak.types("lockstep events").out())
+                .contains("master ash has repaired itself", "MANIFEST"));
   }
 }

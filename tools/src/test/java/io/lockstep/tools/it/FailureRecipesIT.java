@@ -217,9 +217,9 @@ class FailureRecipesIT {
     kill(STORAGE);
     Path database = directory.data(STORAGE).resolve("db");
     operator.types("shred -n 1 " + database + "/MANIFEST-*");
-    assertThat(operator.tries("lockstep quickstart").err())
-        .contains("did not start", database.toString());
-    operator.types(startEmpty());
+    operator.types("lockstep quickstart");
+    Operator.await(
+        () -> assertThat(operator.types("lockstep events").out()).contains("damaged database"));
   }
 
   @Row("A byte on a disk changes.")
@@ -309,6 +309,13 @@ class FailureRecipesIT {
     follow("quickstart");
   }
 
+  @Row("The log of the only master is damaged.")
+  void logOfTheOnlyMasterIsDamaged() throws Exception {
+    killAndDamage(MASTER);
+    operator.types(Operator.command(complaint("quickstart"), "metadata restore"));
+    follow("quickstart");
+  }
+
   @Row("The directory of the only master is lost.")
   void onlyMasterIsLost() throws Exception {
     Path backup = backup();
@@ -341,18 +348,21 @@ class FailureRecipesIT {
     follow("quickstart");
   }
 
-  @Row("A master does not start, because its log or its state is damaged.")
+  @Row("The log or the database of one of three masters is damaged.")
   @Order(THREE_MASTERS)
   void logIsDamaged() throws Exception {
-    String master = leaderOfThree();
+    killAndDamage(leaderOfThree());
+    operator.types("lockstep quickstart");
+    Operator.await(
+        () -> assertThat(operator.types("lockstep events").out()).contains("has repaired itself"));
+  }
+
+  private static void killAndDamage(String master) throws Exception {
     kill(master);
     operator.types(
         "for log in "
             + directory.data(master)
             + "/raft/*/current/log_*; do printf xxxx | dd of=$log bs=1 seek=20 conv=notrunc; done");
-    assertThat(operator.tries("lockstep quickstart").err()).contains("master repair");
-    follow("master repair --data DIR", directory.data(master));
-    operator.types("lockstep quickstart");
   }
 
   @Row("The directories of all masters are lost.")

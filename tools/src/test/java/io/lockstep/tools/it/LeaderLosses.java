@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.LongSummaryStatistics;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Takes the leading master away every 10 s while a load works: by SIGKILL, by SIGSTOP, by cutting
@@ -89,10 +90,17 @@ final class LeaderLosses {
     ClusterAddress all = new ClusterAddress(addresses, cluster.directory().secretFile());
     try (AdminConnection connection = AdminConnection.open(all)) {
       long goal = applied(connection, addresses).getMax();
-      cluster.eventually(
-          "all masters have caught up",
-          CHANGE_SECONDS,
-          () -> applied(connection, addresses).getMin() >= goal);
+      // A master that was away for longer has more to execute, so each step has its own deadline.
+      AtomicLong slowest = new AtomicLong();
+      while (slowest.get() < goal) {
+        long before = slowest.get();
+        cluster.eventually(
+            "the slowest master gets from entry " + before + " towards " + goal,
+            CHANGE_SECONDS,
+            () ->
+                slowest.accumulateAndGet(applied(connection, addresses).getMin(), Math::max)
+                    > before);
+      }
     }
   }
 

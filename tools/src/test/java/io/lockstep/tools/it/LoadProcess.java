@@ -3,6 +3,7 @@ package io.lockstep.tools.it;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.records.ProcessIdentity;
 import java.io.BufferedReader;
 import java.io.Closeable;
 import java.io.IOException;
@@ -15,8 +16,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Starts a {@link FaultLoad} in a process of its own, which ends with this one, and controls it.
- * Confined to its test.
+ * Starts a {@link FaultLoad} or a {@link SyncedLoad} in a process of its own, which ends with this
+ * one, and controls it. Confined to its test.
  */
 final class LoadProcess implements Closeable {
   /** The progress of the load. */
@@ -71,6 +72,17 @@ final class LoadProcess implements Closeable {
       List<String> machine, ClusterAddress cluster, List<Path> mounts, long seed)
       throws IOException {
     return ready(launch(machine, cluster, mounts, seed));
+  }
+
+  /** Starts a {@link SyncedLoad}. */
+  static LoadProcess startSynced(TestCluster cluster, Path writes, Path reads, long seed)
+      throws IOException {
+    List<String> command = new ArrayList<>(TestCluster.java(SyncedLoad.class));
+    command.addAll(List.of(Long.toString(seed), writes.toString(), reads.toString()));
+    Process process =
+        new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    cluster.directory().records().started("load", ProcessIdentity.of(process.pid()).orElseThrow());
+    return ready(process);
   }
 
   private static Process launch(
@@ -159,6 +171,11 @@ final class LoadProcess implements Closeable {
   /** Records that no replica in step was left running. */
   void blackout() throws IOException {
     demand("blackout");
+  }
+
+  /** Tells a {@link SyncedLoad} that is held of a new snapshot, which replaces the last one. */
+  void snapshotMade(String name) throws IOException {
+    demand("snapshot " + name);
   }
 
   /** Reads all files once. Returns false if that is not possible now. */

@@ -68,6 +68,29 @@ class LongOutageIT extends ClusterCase {
   }
 
   @Test
+  void fenceStopsEachSharerOfALockAndNoWaiter() throws Exception {
+    script(
+        TestCluster.launcher().resolveSibling("tools/src/test/resources/programs"),
+        "python3 sharers.py %s %s %d"
+            .formatted(
+                mounted(TestCluster.MOUNT),
+                mounted("mount-b"),
+                cluster.process(TestCluster.MOUNT).pid()));
+  }
+
+  @Test
+  void lateWorkSparesSeenNamesAndIsDatedByItsArrival() throws Exception {
+    script(
+        TestCluster.launcher().resolveSibling("tools/src/test/resources/programs"),
+        "python3 late.py %s %s %d %d"
+            .formatted(
+                mounted("mount-returning"),
+                mounted("mount-b"),
+                cluster.process("mount-returning").pid(),
+                cluster.process(TestCluster.MASTER).pid()));
+  }
+
+  @Test
   void holderIsFencedIfTheSuccessorComesTooLate() throws Exception {
     KeptMount kept = new KeptMount(cluster, "mount-late", "handover");
     Path journal = Files.createFile(kept.point().resolve("journal"));

@@ -119,6 +119,16 @@ class MachineRecipesIT {
         .contains(address(3) + ":14241 answers this master, but not the mount on");
   }
 
+  /** {@link SickMachineIT} loses large packets. */
+  @Row("One machine's link loses large packets, or one direction.")
+  void linkLosesOneDirection() throws Exception {
+    lead(3);
+    machines.cut(3, "in");
+    on(1).types("timeout 45 sh -c '" + WRITE + "'");
+    Operator.await(
+        () -> assertThat(on(1).tries(RECIPES.line("doctor")).out()).contains(address(3)));
+  }
+
   @Row("Clocks differ.")
   void clocksDiffer() throws Exception {
     on(3)

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
 /**
@@ -30,6 +31,7 @@ final class Machines implements AutoCloseable {
   private final Path directory;
   private final Map<String, String> environment;
   private final Set<Path> made = new HashSet<>();
+  private List<String> intoPrivateMounts = List.of();
 
   Machines(String name, int count) throws IOException {
     directory = TestCluster.runDirectory(name);
@@ -96,7 +98,55 @@ final class Machines implements AutoCloseable {
 
   /** The words before a command that runs on a machine. */
   List<String> on(int number) {
-    return List.of(SCRIPT.toString(), "on", directory.toString(), "" + number);
+    return Stream.concat(
+            intoPrivateMounts.stream(),
+            Stream.of(SCRIPT.toString(), "on", directory.toString(), "" + number))
+        .toList();
+  }
+
+  /**
+   * Gives later commands a /tmp on a disk of its own. Only they see their mounts. Returns another
+   * path of that disk.
+   */
+  Path usePrivateTmp() throws Exception {
+    intoPrivateMounts = List.of("nsenter", "--mount", "-t", switchPid(), "--");
+    String script =
+        """
+    PATH=$PATH:/usr/sbin; cd "$0"
+    truncate -s 256M tmp.img; mkfs.ext4 -q tmp.img; mkdir tmp; mount -o loop tmp.img tmp; chmod 1777 tmp
+    for kept in "$0" "$1"; do
+      [[ $kept != /tmp/* ]] || { mkdir -p ".$kept"; mount --rbind "$kept" ".$kept"; }
+    done
+    mount --rbind tmp /tmp
+    mountpoint "$0/tmp"
+    """;
+    Said said =
+        run(
+            1,
+            List.of(
+                "bash",
+                "-ec",
+                script,
+                directory.toString(),
+                TestCluster.launcher().getParent().toString()));
+    if (said.exitCode() != 0) {
+      throw new AssertionError("no private /tmp: " + said.err());
+    }
+    return directory.resolve("tmp");
+  }
+
+  /** Sets the largest frame that the switch sends to a machine. */
+  void limitFrames(int number, int bytes) throws IOException {
+    TestCluster.shell(
+        "PATH=$PATH:/usr/sbin; nsenter --net -t \"$1\" ip link set \"port$2\" mtu \"$3\"",
+        switchPid(),
+        number,
+        bytes);
+  }
+
+  private String switchPid() throws IOException {
+    return TestCluster.shell("awk '$5 == \"switch\" { print $2 }' \"$1/run/records\"", directory)
+        .strip();
   }
 
   Said run(int number, List<String> command) throws Exception {

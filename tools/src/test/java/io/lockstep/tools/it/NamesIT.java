@@ -262,7 +262,8 @@ class NamesIT extends ClusterCase {
     }
     int stopsWithChanges = 0;
     try {
-      for (int stop = 0; stop < 3; stop++) {
+      // A mount that is stopped while it holds a lease holds up the replacer.
+      for (int stop = 0; stop < 3 || (stopsWithChanges == 0 && stop < 15); stop++) {
         int goal = replaced.get() + 50;
         cluster.eventually("the file is replaced", 30, () -> replaced.get() >= goal);
         cluster.freeze(TestCluster.MOUNT);

@@ -1,9 +1,9 @@
 package io.lockstep.tools.it;
 
+import static io.lockstep.tools.it.SteadyWork.failed;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
@@ -11,7 +11,6 @@ import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -77,12 +76,12 @@ class OutageTrialIT {
             ? List.of(Outage.values())
             : Stream.of(kinds.split(",")).map(Outage::valueOf).toList();
     SoftAssertions softly = new SoftAssertions();
-    Work first = Work.start("first", 1, 0.5, ALL_PROGRAMS);
-    Work second = Work.start("second", 2, 3, "sqlite tar lock");
+    SteadyWork first = SteadyWork.start(machines, "first", 1, 0.5, ALL_PROGRAMS);
+    SteadyWork second = SteadyWork.start(machines, "second", 2, 3, "sqlite tar lock");
     int locksLost = 0;
     for (Outage outage : outages) {
       prepare(outage);
-      for (Work work : List.of(first, second)) {
+      for (SteadyWork work : List.of(first, second)) {
         softly.assertThat(failed(work.step())).as("before %s", outage).isEmpty();
       }
       AutoCloseable end = begin(outage);
@@ -115,7 +114,7 @@ class OutageTrialIT {
   /** The lock may have guarded any unsent work, so other programs may fail, too. */
   @Test
   void anotherMountTakesALockAndChangesAFile() throws Exception {
-    Work work = Work.start("contested", 1, 0.5, ALL_PROGRAMS);
+    SteadyWork work = SteadyWork.start(machines, "contested", 1, 0.5, ALL_PROGRAMS);
     prepare(Outage.FOLLOWER_CUT);
     assertThat(failed(work.step())).isEmpty();
     AutoCloseable end = begin(Outage.FOLLOWER_CUT);
@@ -204,56 +203,5 @@ class OutageTrialIT {
 
   private static Operator on(int machine) throws IOException {
     return machines.operator(machine);
-  }
-
-  private static List<String> failed(JsonNode report) {
-    return report.path("errors").propertyStream().map(Map.Entry::getKey).toList();
-  }
-
-  /** The programs of machine 1 or 2. They end with their machine at the latest. */
-  private record Work(Process process) {
-    static Work start(String name, int machine, double pauseSeconds, String programs)
-        throws Exception {
-      List<String> words = new ArrayList<>(machines.on(machine));
-      Stream.of(
-              "python3",
-              TestCluster.launcher()
-                  .resolveSibling("tools/src/test/resources/programs/steady-work.py"),
-              machines.home(machine, "demo").resolve(name),
-              machines.home(3 - machine, "demo").resolve(name),
-              machines.home(machine, name),
-              pauseSeconds)
-          .forEach(word -> words.add(word.toString()));
-      words.addAll(List.of(programs.split(" ")));
-      Work work =
-          new Work(
-              new ProcessBuilder(words).redirectError(ProcessBuilder.Redirect.INHERIT).start());
-      assertThat(failed(work.step())).isEmpty();
-      return work;
-    }
-
-    /** Waits until each program has begun and finished a new step. */
-    JsonNode step() throws IOException {
-      beginStep();
-      return report();
-    }
-
-    void beginStep() throws IOException {
-      process.outputWriter().append('\n').flush();
-    }
-
-    /** Ends the programs, and checks their files through the other mount. */
-    JsonNode check() throws IOException {
-      process.outputWriter().close();
-      JsonNode report = report();
-      System.out.println("checked: " + report);
-      return report;
-    }
-
-    JsonNode report() throws IOException {
-      String line = process.inputReader().readLine();
-      assertThat(line).as("the report of the programs").isNotNull();
-      return new ObjectMapper().readTree(line);
-    }
   }
 }

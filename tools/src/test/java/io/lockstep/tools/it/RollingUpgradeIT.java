@@ -188,6 +188,11 @@ class RollingUpgradeIT extends ClusterCase {
     List<String> command = new ArrayList<>(List.of(words));
     command.add(0, older.toString());
     TestCluster.Said said = TestCluster.runProgram(Map.of(), command);
+    // Beside the load, a new JVM may use up its own deadline before it has asked a master.
+    for (int tries = 1; tries < 3 && said.err().contains("no master answers"); tries++) {
+      System.out.print(said.err());
+      said = TestCluster.runProgram(Map.of(), command);
+    }
     System.out.print(said.err());
     assertThat(said.exitCode()).isEqualTo(1);
     assertThat(said.err()).contains("use a newer lockstep");

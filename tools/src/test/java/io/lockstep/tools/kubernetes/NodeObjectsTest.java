@@ -8,10 +8,12 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class NodeObjectsTest {
   private static JsonNode json(String text) throws IOException {
-    return KubernetesApi.JSON.readTree(text.replaceAll("[A-Za-z][\\w-]*", "\"$0\""));
+    return KubernetesApi.JSON.readTree(text.replaceAll("[A-Za-z][\\w./-]*", "\"$0\""));
   }
 
   @Test
@@ -30,6 +32,32 @@ class NodeObjectsTest {
         .isEmpty();
     assertThat(NodeObjects.revision(json(set.replace("OnDelete", "RollingUpdate")), history))
         .isEmpty();
+  }
+
+  private static NodeObjects withNode(String node, String guard) throws IOException {
+    Map<String, JsonNode> pods = Map.of("a", json(guard));
+    return new NodeObjects("", Map.of("a", json(node)), pods, pods, Map.of());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'{metadata: {deletionTimestamp: t}}', true",
+    "'{spec: {taints: [{key: other}, {key: karpenter.sh/disrupted}]}}', true",
+    "'{spec: {taints: [{key: karpenter.sh/disruption}]}}', true",
+    "'{spec: {taints: [{key: ToBeDeletedByClusterAutoscaler}]}}', true",
+    "'{spec: {taints: [{key: DeletionCandidateOfClusterAutoscaler}]}}', false",
+    "'{spec: {taints: [{key: node.kubernetes.io/unreachable}]}}', false"
+  })
+  void nodeThatAnAutoscalerRemovesIsCordonedAndLetGoInItsTurn(String node, boolean removed)
+      throws IOException {
+    NodeObjects kept =
+        withNode(node, "{metadata: {annotations: {karpenter.sh/do-not-disrupt: true}}}");
+    assertThat(kept.storageNodes(Set.of()).get(0).cordoned()).isEqualTo(removed);
+    assertThat(kept.guardAnnotations("a", false)).isEmpty();
+    assertThat(kept.guardAnnotations("a", true).map(JsonNode::toString).orElse(""))
+        .isEqualTo(removed ? "{\"karpenter.sh/do-not-disrupt\":null}" : "");
+    assertThat(withNode(node, "{}").guardAnnotations("a", false))
+        .contains(json("{karpenter.sh/do-not-disrupt: true}"));
   }
 
   @Test

@@ -87,7 +87,7 @@ class PagesTest {
 
   @Test
   void everyMetricIsDocumented() throws IOException {
-    String page = Files.readString(Path.of("../docs/monitoring.md"));
+    String page = Files.readString(Path.of("../docs/reference.md"));
     for (Metric metric : Metric.values()) {
       assertThat(page).contains("| `" + metric.exportedName(), metric.help);
     }

@@ -3,12 +3,50 @@ package io.lockstep.tools.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
+import ch.qos.logback.core.AppenderBase;
 import java.nio.file.Path;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class ProcessLogTest {
+  @Test
+  void logThatHangsHoldsNobodyUpAndTellsWhatItLacks() {
+    LoggerContext context = new LoggerContext();
+    context.setMDCAdapter(new LogbackMDCAdapter());
+    CompletableFuture<Void> thawed = new CompletableFuture<>();
+    Queue<String> lines = new ConcurrentLinkedQueue<>();
+    var frozen =
+        new AppenderBase<ILoggingEvent>() {
+          @Override
+          protected void append(ILoggingEvent event) {
+            thawed.join();
+            lines.add(event.getFormattedMessage());
+          }
+        };
+    frozen.setContext(context);
+    frozen.start();
+    QueuedAppender queue = new QueuedAppender(frozen);
+    context.getLogger("test").addAppender(queue);
+
+    for (int i = 0; i <= QueuedAppender.LINES_MAX + 7; i++) {
+      context.getLogger("test").warn("line {}", i);
+    }
+    thawed.complete(null);
+
+    Awaitility.await().until(() -> lines.contains("line " + QueuedAppender.LINES_MAX));
+    assertThat(lines).anyMatch(line -> line.endsWith("lacks 7 lines"));
+    context.getLogger("test").warn("last");
+    queue.flush();
+    assertThat(lines).endsWith("last");
+    queue.stop();
+  }
+
   @Test
   void keepsThreeOlderFilesOfAnyNameWithOneLineForEachEvent(@TempDir Path directory) {
     LoggerContext context = new LoggerContext();

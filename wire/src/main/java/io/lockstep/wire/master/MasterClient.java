@@ -292,6 +292,9 @@ public final class MasterClient implements Peer, AutoCloseable {
    * Receives the pushes that arrive on the connections to the masters. Any thread may call this.
    */
   public void onPush(Push push) {
+    if (push.getLeadEnded() && session != 0 && !ended) {
+      renewNow();
+    }
     // If the inbox is full, the push is lost: its sender repeats it.
     way.agent().execute(() -> listeners.forEach(listener -> listener.onPush(push)));
   }

@@ -17,7 +17,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.socket.SocketChannel;
@@ -131,44 +130,48 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
     }
     HostNames.resolve(target.host())
         .whenComplete(
-            (host, failure) -> peer.loop().execute(() -> onResolved(target, host, failure)));
+            (hosts, failure) -> peer.loop().execute(() -> onResolved(target, hosts, failure)));
   }
 
-  private void onResolved(HostPort target, InetAddress host, Throwable failure) {
+  private void onResolved(HostPort target, List<InetAddress> hosts, Throwable failure) {
     if (state != State.CONNECTING) {
       return;
     }
     if (failure != null) {
       end(disconnected("nobody knows the host " + target.host()));
-    } else if (security.tls() == null && !host.isLoopbackAddress()) {
+      return;
+    }
+    List<InetAddress> allowed =
+        hosts.stream().filter(host -> security.tls() != null || host.isLoopbackAddress()).toList();
+    if (allowed.isEmpty()) {
       end(
           new Outcome(
               ErrorCode.UNAUTHENTICATED,
               peer.address()
                   + ": other machines need a certificate, not a secret: lockstep join TOKEN gets one"));
     } else {
-      connect(new InetSocketAddress(host, target.port()));
+      connect(allowed, target.port());
     }
   }
 
-  private void connect(InetSocketAddress target) {
+  /** Tries the addresses in turn. */
+  private void connect(List<InetAddress> hosts, int port) {
     ChannelFuture made =
         new Bootstrap()
             .group(peer.loop())
             .channel(context.options.limits().transport().channel())
             .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, context.options.limits().connectMs())
-            .handler(
-                new ChannelInitializer<SocketChannel>() {
-                  @Override
-                  protected void initChannel(SocketChannel prepared) {
-                    prepare(prepared);
-                  }
-                })
-            .connect(target);
+            .handler(new ChannelInboundHandlerAdapter())
+            .connect(hosts.get(0), port);
     channel = made.channel();
     made.addListener(
         done -> {
-          if (!done.isSuccess()) {
+          // Netty calls this before it tells the handlers that the channel is active.
+          if (done.isSuccess()) {
+            prepare((SocketChannel) made.channel());
+          } else if (state == State.CONNECTING && hosts.size() > 1) {
+            connect(hosts.subList(1, hosts.size()), port);
+          } else {
             end(disconnected("cannot connect: " + inWords(done.cause())));
           }
         });

@@ -4,6 +4,7 @@ import io.netty.util.NetUtil;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -31,11 +32,11 @@ final class HostNames {
 
   private HostNames() {}
 
-  /** The address of {@code host}. An address in digits is complete at once. */
-  static CompletableFuture<InetAddress> resolve(String host) {
+  /** The addresses of {@code host}. An address in digits is complete at once. */
+  static CompletableFuture<List<InetAddress>> resolve(String host) {
     InetAddress literal = NetUtil.createInetAddressFromIpAddressString(host);
     if (literal != null) {
-      return CompletableFuture.completedFuture(literal);
+      return CompletableFuture.completedFuture(List.of(literal));
     }
     try {
       return CompletableFuture.supplyAsync(() -> ask(host), ASKING);
@@ -44,9 +45,9 @@ final class HostNames {
     }
   }
 
-  private static InetAddress ask(String host) {
+  private static List<InetAddress> ask(String host) {
     try {
-      return InetAddress.getByName(host);
+      return List.of(InetAddress.getAllByName(host));
     } catch (UnknownHostException e) {
       throw new CompletionException(e);
     }

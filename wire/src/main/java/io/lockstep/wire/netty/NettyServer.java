@@ -67,7 +67,10 @@ public final class NettyServer implements AutoCloseable {
    */
   public int start() throws IOException {
     ServerOptions options = context.options;
-    InetAddress host = InetAddress.getByName(options.host());
+    InetAddress host =
+        options.credentials() instanceof Credentials.Secret
+            ? ListenAddress.onlyHere(options.host())
+            : ListenAddress.forOthers(options.host());
     if (options.credentials() instanceof Credentials.Secret && !host.isLoopbackAddress()) {
       throw new IOException(
           "listening on "

@@ -2,6 +2,7 @@ package io.lockstep.metadata.server.context;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.server.MasterAgents;
+import io.lockstep.metadata.store.MasterDamage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -23,7 +24,9 @@ public record QueryThreads(MasterAgents.Pool pool, BiConsumer<String, Throwable>
             try {
               task.run();
             } catch (RuntimeException | Error e) {
-              failed.accept(ErrorCode.IO_ERROR);
+              // After damage, the caller tries again at the next leader.
+              failed.accept(
+                  e.getCause() instanceof MasterDamage ? ErrorCode.NOT_LEADER : ErrorCode.IO_ERROR);
               onFailure.accept("a query", e);
             }
           });

@@ -3,8 +3,8 @@ package io.lockstep.metadata.server.names;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
-import io.lockstep.metadata.catalogue.ForeignWriters;
 import io.lockstep.metadata.catalogue.MissingSets;
+import io.lockstep.metadata.catalogue.SeenNames;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.Namespace;
@@ -54,11 +54,11 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads, DelegationRecalls
         asked.fail(refusal);
         return;
       }
-      covering =
-          asked.exclusive && !file.getSegment() ? namespace.covering(state, asked.inode) : Set.of();
-      NoteWriter note = ForeignWriters.missingNote(state, asked.session, covering, asked.inode);
+      covering = file.getSegment() ? Set.of() : namespace.covering(state, asked.inode);
+      NoteWriter note =
+          SeenNames.missingNote(state, asked.session, covering, asked.inode, asked.exclusive);
       if (note != null) {
-        noteWriter(asked, note);
+        noteSeen(asked, note);
         return;
       }
     }
@@ -69,7 +69,7 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads, DelegationRecalls
           .lockd()
           .recallEntries(
               asked.session,
-              covering,
+              asked.exclusive ? covering : Set.of(),
               // A reader changes nothing, and so waits for no earlier change of the file.
               asked.exclusive ? EntryChanges.ofAttributes(file) : null,
               WAIT_NS,
@@ -77,8 +77,8 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads, DelegationRecalls
     }
   }
 
-  private void noteWriter(Asked asked, NoteWriter note) {
-    delegations.noteWriter(
+  private void noteSeen(Asked asked, NoteWriter note) {
+    delegations.noteSeen(
         note,
         reply -> {
           if (Replies.isOk(reply)) {

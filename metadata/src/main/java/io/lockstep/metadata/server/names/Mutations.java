@@ -14,6 +14,7 @@ import io.lockstep.metadata.server.snapshots.SnapshotReads;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateInodeReply;
 import io.lockstep.wire.message.DelegateReply;
@@ -317,7 +318,7 @@ public final class Mutations {
     } else if (request.hasDelegate()) {
       onDelegated(id, request.getDelegate().getDirectory(), reply.getDelegate().toBuilder());
     } else if (request.hasApplyChanges()) {
-      onChangesApplied(id, request.getApplyChanges(), reply.getApplyChanges().getMadeList());
+      onChangesApplied(id, request.getApplyChanges(), reply.getApplyChanges());
     } else {
       onChanged(id, request, reply);
     }
@@ -355,12 +356,13 @@ public final class Mutations {
   }
 
   /** No other session has used these directories, so there is nothing to recall. */
-  private void onChangesApplied(Id id, ApplyChanges changes, List<Long> made) {
-    if (!made.equals(Delegations.made(changes))) {
+  private void onChangesApplied(Id id, ApplyChanges asked, ApplyChangesReply logged) {
+    if (!logged.getMadeList().equals(Delegations.made(asked))) {
       // The log has repeated an answer, and checked nothing of this request.
       answer(id, Replies.failure(ErrorCode.BAD_REQUEST, "its sequence is that of another request"));
       return;
     }
+    ApplyChanges changes = Delegations.executed(asked, logged);
     for (ApplyChanges.Change change : changes.getChangesList()) {
       if (change.getCreateInode().getOpen()) {
         openTable.open(id.session, change.getInode());
@@ -387,7 +389,11 @@ public final class Mutations {
                         id,
                         Reply.newBuilder()
                             .setApplyChanges(
-                                leases.setGiveAllBack(!may).setCurrentSet(currentSet(id)))
+                                leases
+                                    .mergeFrom(logged)
+                                    .clearMade()
+                                    .setGiveAllBack(!may)
+                                    .setCurrentSet(currentSet(id)))
                             .build())));
   }
 

@@ -7,7 +7,6 @@ import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Delegations;
-import io.lockstep.metadata.catalogue.ForeignWriters;
 import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
@@ -62,6 +61,9 @@ import org.jspecify.annotations.Nullable;
 public final class Queries {
   private static final int REPLACEMENTS_MAX = 16;
 
+  /** Takes the place of an answer with names that the log has yet to note as seen (P32). */
+  private static final Reply UNNOTED = Replies.failure(ErrorCode.BUSY, "a name is not noted yet");
+
   private final ReplicatedLog log;
   private final Namespace namespace;
   private final OpenTable openTable;
@@ -73,6 +75,7 @@ public final class Queries {
   private final LeasedListings listings;
   private final OpensAhead opensAhead;
   private final HeldSizes sizes;
+  private final ShownNames shown;
 
   /**
    * @param applied index of the newest state that can be read
@@ -92,6 +95,7 @@ public final class Queries {
     this.lockd = lockd;
     this.applied = applied;
     this.threads = threads;
+    this.shown = new ShownNames(namespace);
     this.snapshots = new SnapshotReads(namespace);
     this.sizes = new HeldSizes(log::snapshot, namespace, lockd);
     this.listings = new LeasedListings(this::read, sizes, applied, threads);
@@ -153,7 +157,7 @@ public final class Queries {
       return;
     }
     switch (request.getBodyCase()) {
-      case OPEN_INODE -> noteAndOpen(work);
+      case OPEN_INODE -> afterNotes(work, this::open);
       case OPEN_AHEAD -> opensAhead.open(request, work.then);
       case READ_DIRECTORIES -> listings.readAhead(request, work.then);
       default -> query(work);
@@ -170,6 +174,10 @@ public final class Queries {
     Reply reply = read(request);
     if (request.getFoundNamesLease() != 0) {
       reply = grantFound(request, reply, grant);
+    }
+    if (reply.equals(UNNOTED)) {
+      afterNotes(work, this::execute);
+      return;
     }
     if (reply.getInTheWayCount() > 0) {
       delegations.recall(
@@ -283,9 +291,12 @@ public final class Queries {
       Reply reply = namespace.query(state, request);
       List<Delegation> inTheWay =
           Delegations.ofOthers(state, request.getSession(), directoriesRead(state, request, reply));
-      return inTheWay.isEmpty()
+      if (!inTheWay.isEmpty()) {
+        return Delegations.inTheWay(inTheWay);
+      }
+      return shown.missingNote(state, request, reply) == null
           ? withoutDelegated(state, request.getSession(), reply)
-          : Delegations.inTheWay(inTheWay);
+          : UNNOTED;
     }
   }
 
@@ -355,15 +366,14 @@ public final class Queries {
     }
   }
 
-  /** An open for writing may get no lease, but no late unlink may take its file (P32). */
-  private void noteAndOpen(Work work) {
-    NoteWriter note =
-        work.request.getFileLeaseMode() == LeaseMode.EXCLUSIVE ? missingNote(work.request) : null;
+  /** Goes on if the log has noted all that the answer shows. Else logs a note, and begins again. */
+  private void afterNotes(Work work, Consumer<Work> next) {
+    NoteWriter note = missingNote(work.request);
     if (note == null) {
-      open(work);
+      next.accept(work);
       return;
     }
-    delegations.noteWriter(
+    delegations.noteSeen(
         note,
         reply -> {
           if (Replies.isOk(reply)) {
@@ -374,13 +384,12 @@ public final class Queries {
         });
   }
 
-  private @Nullable NoteWriter missingNote(Request open) {
-    long inode = open.getOpenInode().getInode();
+  private @Nullable NoteWriter missingNote(Request query) {
     try (KvStore.Snapshot state = log.snapshot()) {
       return state == null
           ? null
-          : ForeignWriters.missingNote(
-              state, open.getSession(), namespace.covering(state, inode), inode);
+          : shown.missingNote(
+              state, query, query.hasWalk() ? namespace.query(state, query) : Replies.OK);
     }
   }
 

@@ -135,8 +135,8 @@ public final class DelegationRecalls {
         .toList();
   }
 
-  /** By any thread. Logs that a file in another session's directory gets a writer (P32). */
-  public void noteWriter(NoteWriter note, Consumer<Reply> then) {
+  /** By any thread. Logs what a mount sees in another session's directory (P32). */
+  public void noteSeen(NoteWriter note, Consumer<Reply> then) {
     ports.submit(LogOperation.newBuilder().setNoteWriter(note), then::accept);
   }
 

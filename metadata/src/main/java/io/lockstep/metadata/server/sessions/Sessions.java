@@ -11,6 +11,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -317,11 +318,17 @@ public final class Sessions {
 
   /** Pushes a message to every session of a volume. */
   public void push(long volume, Push push) {
+    push(session -> session.volume == volume, push);
+  }
+
+  public void pushToAll(Push push) {
+    push(session -> true, push);
+  }
+
+  private void push(Predicate<Session> chosen, Push push) {
     List<PeerIdentity.Pusher> pushers = new ArrayList<>();
     synchronized (lock) {
-      sessions.values().stream()
-          .filter(session -> session.volume == volume)
-          .forEach(session -> pushers.add(session.pusher));
+      sessions.values().stream().filter(chosen).forEach(session -> pushers.add(session.pusher));
     }
     pushers.forEach(pusher -> pusher.push(push));
   }

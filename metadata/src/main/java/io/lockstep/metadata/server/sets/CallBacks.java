@@ -1,7 +1,9 @@
 package io.lockstep.metadata.server.sets;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.wire.LinkPadding;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CallBack;
 import io.lockstep.wire.message.Reply;
@@ -23,7 +25,11 @@ public final class CallBacks {
   /** Nobody waits for the calls to registered daemons. */
   private static final long PATIENT_NS = TimeUnit.SECONDS.toNanos(4);
 
+  /** Fills the largest frame of any network. */
+  private static final ByteString LIKE_A_WRITE = ByteString.copyFrom(new byte[64 << 10]);
+
   private final MasterContext ports;
+  private final LinkPadding<UUID> links = LinkPadding.forDaemons();
 
   public CallBacks(MasterContext ports) {
     this.ports = ports;
@@ -39,7 +45,7 @@ public final class CallBacks {
   public void onRegister(
       UUID daemon, String address, @Nullable String former, Consumer<@Nullable Reply> then) {
     if (former == null || former.equals(address)) {
-      call(daemon, address, ANSWER_NS, why -> then.accept(refusal(address, why)));
+      call(daemon, address, ByteString.EMPTY, ANSWER_NS, why -> then.accept(refusal(address, why)));
       return;
     }
     // At the same time: the daemon does not wait for two calls that time out.
@@ -57,6 +63,7 @@ public final class CallBacks {
     call(
         daemon,
         address,
+        ByteString.EMPTY,
         ANSWER_NS,
         why -> {
           unreached[0] = why;
@@ -66,6 +73,7 @@ public final class CallBacks {
         daemon,
         former,
         CallBack.newBuilder().setAddress(address),
+        ByteString.EMPTY,
         ANSWER_NS,
         reply -> {
           atFormer[0] = Replies.code(reply);
@@ -97,19 +105,32 @@ public final class CallBacks {
             + " ("
             + why
             + "): open that port for the other machines, or start the daemon with an address that"
-            + " they reach");
+            + " they reach; if the port is open, compare the MTU of both machines and their switch ports");
   }
 
   /** Passes on why a registered daemon cannot be reached, or an empty text. */
   public void call(UUID daemon, String address, Consumer<String> then) {
-    call(daemon, address, PATIENT_NS, then);
+    ByteString padding = links.next(daemon, ports.nowNs());
+    call(
+        daemon,
+        address,
+        padding,
+        PATIENT_NS,
+        why -> {
+          if (why.isEmpty()) {
+            links.onAnswered(daemon, padding, ports.nowNs());
+          }
+          then.accept(why);
+        });
   }
 
-  private void call(UUID daemon, String address, long timeoutNs, Consumer<String> then) {
+  private void call(
+      UUID daemon, String address, ByteString padding, long timeoutNs, Consumer<String> then) {
     ask(
         daemon,
         address,
         CallBack.newBuilder(),
+        padding,
         timeoutNs,
         reply -> then.accept(isReached(reply) ? "" : why(reply)));
   }
@@ -118,19 +139,28 @@ public final class CallBacks {
     return reply.getMessage().isEmpty() ? Replies.code(reply).name() : reply.getMessage();
   }
 
-  /** Passes on whether the daemon answers, and its disk takes a write in the replica of a set. */
+  /**
+   * Passes on whether large messages reach the daemon and return, and its disk takes a write in the
+   * replica of a set.
+   */
   void checkDisk(UUID daemon, String address, long set, Consumer<Boolean> then) {
     ask(
         daemon,
         address,
         CallBack.newBuilder().setSet(set),
+        LIKE_A_WRITE,
         ANSWER_NS,
         reply -> then.accept(Replies.isOk(reply)));
   }
 
   private void ask(
-      UUID daemon, String at, CallBack.Builder call, long timeoutNs, Consumer<Reply> then) {
-    Request request = Request.newBuilder().setCallBack(call).build();
+      UUID daemon,
+      String at,
+      CallBack.Builder call,
+      ByteString padding,
+      long timeoutNs,
+      Consumer<Reply> then) {
+    Request request = Request.newBuilder().setCallBack(call).setPadding(padding).build();
     ports.askAt(at, daemon, request, timeoutNs, then);
   }
 

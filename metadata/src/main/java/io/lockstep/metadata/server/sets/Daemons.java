@@ -4,6 +4,7 @@ import io.lockstep.core.DiskClass;
 import io.lockstep.core.Member;
 import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.growth.SlowDisks;
 import io.lockstep.metadata.placement.Disk;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonHeartbeat;
@@ -12,15 +13,18 @@ import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DiskInodes;
 import io.lockstep.wire.message.DiskMedium;
 import io.lockstep.wire.message.DownReason;
+import io.lockstep.wire.message.FlushSample;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.ReportDown;
 import io.lockstep.wire.message.Retirement;
+import io.lockstep.wire.message.SlowFlushes;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -55,12 +59,14 @@ public final class Daemons {
     private String unreachable = "";
     private String zone;
     private String diskClass;
-    private int medium = DiskMedium.UNKNOWN_MEDIUM_VALUE;
+    private DiskMedium medium = DiskMedium.UNKNOWN_MEDIUM;
     private String directory = "";
 
     private long clockAheadMs;
     private String diskError = "";
     private long diskErrorNs;
+    private boolean damaged;
+    private List<FlushSample> flushes = List.of();
 
     private Daemon(UUID id, DaemonRecord record) {
       this.id = id;
@@ -195,9 +201,13 @@ public final class Daemons {
 
   private static final int UNREACHABLE_CALLS = 3;
 
+  /** A very slow disk delays the heartbeats of its daemon, so its samples count for so long. */
+  private static final long JUDGED_NS = TimeUnit.SECONDS.toNanos(30);
+
   private final long heardNs;
   private final Map<UUID, Daemon> daemons = new HashMap<>();
   private final ForeignDaemons foreign;
+  private Map<UUID, SlowFlushes> slow = Map.of();
 
   public Daemons(long heardNs, ForeignDaemons foreign) {
     this.heardNs = heardNs;
@@ -219,6 +229,8 @@ public final class Daemons {
       if (daemon.record.getIncarnation() != record.getIncarnation()) {
         daemon.heard = false;
         daemon.replicas = Map.of();
+        daemon.damaged = false;
+        daemon.flushes = List.of();
       }
       daemon.record = record;
     }
@@ -257,20 +269,22 @@ public final class Daemons {
                     row.getState().equals("LOST"),
                     row.hasHealStall(),
                     row.getMissingObjects() > 0,
-                    scrubbed(row))));
+                    scrubbed(row),
+                    row.getKinSet(),
+                    row.getCommonBytes())));
     boolean fewInodes = daemon.freeInodes() < FEW_INODES * daemon.inodes.getTotal();
     boolean failed = daemon.failedNs != null && nowNs - daemon.failedNs < SUSPECT_NS;
     DownReason.Kind down = daemon.record.getDown().getKind();
     return new Disk(
         place(daemon, nowNs),
         daemon.usedBytes(),
-        failed || fewInodes,
+        failed || fewInodes || isSlow(daemon.id),
         replicas,
         down == DownReason.Kind.DISK_FAILED || down == DownReason.Kind.DISK_HANGS);
   }
 
   private static Disk.Scrubbed scrubbed(ReplicaRow row) {
-    if (row.getScrub().getLostBlocks() > 0) {
+    if (row.getScrub().getLostBlocks() + row.getScrub().getPostponedBlocks() > 0) {
       return Disk.Scrubbed.DAMAGED;
     }
     if (row.getScrub().getRebuilt()) {
@@ -366,13 +380,34 @@ public final class Daemons {
     daemon.inodes = said.getInodes();
     daemon.zone = said.getZone();
     daemon.diskClass = said.getDiskClass();
-    daemon.medium = said.getMediumValue();
+    daemon.medium =
+        Objects.requireNonNullElse(
+            DiskMedium.forNumber(said.getMediumValue()), DiskMedium.UNKNOWN_MEDIUM);
+    daemon.flushes = said.getFlushesList();
     daemon.directory = said.getDirectory();
+    daemon.damaged |= said.getDamaged();
     if (!said.getDiskError().isEmpty()) {
       daemon.diskError = said.getDiskError();
       daemon.diskErrorNs = nowNs;
       daemon.onFailed(nowNs);
     }
+  }
+
+  /** Decides anew which disks are slow. */
+  public void judgeSpeeds(long nowNs) {
+    slow =
+        SlowDisks.among(
+            daemons.values().stream()
+                .filter(each -> each.heard && nowNs - each.heardNs < JUDGED_NS)
+                .map(
+                    each ->
+                        new SlowDisks.Measured(
+                            each.id, each.diskClass(), each.medium, each.flushes, isSlow(each.id)))
+                .toList());
+  }
+
+  boolean isSlow(UUID id) {
+    return slow.containsKey(id);
   }
 
   /** Compares the clock of a daemon with that of this master. */
@@ -452,6 +487,11 @@ public final class Daemons {
     return taken ? PlacementOperations.secondName(proposed, id) : proposed;
   }
 
+  /** Whether the present run of the daemon has reported a damaged database (P36). */
+  boolean isDamaged(UUID id) {
+    return daemons.containsKey(id) && daemons.get(id).damaged;
+  }
+
   /** The daemon, or null if it never registered. */
   public Daemon get(UUID id) {
     return daemons.get(id);
@@ -495,7 +535,7 @@ public final class Daemons {
             Comparator.comparing((Daemon each) -> each.record.getName()).thenComparing(Daemon::id))
         .map(
             each ->
-                withDownReason(each.record)
+                withTrouble(each.record, slow.get(each.id))
                     .setDaemon(each.record.getDaemon())
                     .setAddress(each.address())
                     .setIncarnation(each.incarnation())
@@ -505,7 +545,8 @@ public final class Daemons {
                     .setMachine(each.record.getMachine())
                     .setZone(each.zone())
                     .setDiskClass(each.diskClass())
-                    .setMediumValue(each.medium)
+                    .setMedium(each.medium)
+                    .setFlushUs(SlowDisks.usualUs(each.flushes))
                     .setRetiring(each.record.hasRetirement())
                     .setDirectory(each.directory)
                     .setGivenUp(isGivenUp(each, nowNs))
@@ -524,8 +565,9 @@ public final class Daemons {
         .toList();
   }
 
-  private static DaemonRow.Builder withDownReason(DaemonRecord record) {
-    DaemonRow.Builder row = DaemonRow.newBuilder();
+  private static DaemonRow.Builder withTrouble(DaemonRecord record, @Nullable SlowFlushes slow) {
+    DaemonRow.Builder row =
+        slow == null ? DaemonRow.newBuilder() : DaemonRow.newBuilder().setSlow(slow);
     return record.hasDown() ? row.setDown(record.getDown()) : row;
   }
 }

@@ -269,7 +269,8 @@ public final class Growth {
             .map(this::disk)
             .filter(disk -> disk.space().totalBytes() > 0)
             .toList(),
-        daemons.inClass(diskClass));
+        daemons.inClass(diskClass),
+        daemons::isSlow);
   }
 
   private DiskPool.Disk disk(PlacementRules.Place place) {

@@ -31,6 +31,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -141,6 +142,8 @@ public final class MasterSettler {
     private final long deadlineNs;
     private final Consumer<Reply> then;
     private int failures;
+    private long sourceEpoch;
+    private int source;
 
     Sealed(long inode, long set, Token token, long deadlineNs, Consumer<Reply> then) {
       this.inode = inode;
@@ -161,9 +164,25 @@ public final class MasterSettler {
         retry(ErrorCode.SET_CLOSED, RETRY_NS);
       } else {
         // An outdated try would hold its place while it waits for a member that is out of step.
-        new Try(config, inode, result -> onResult(config, result))
+        new Try(
+                config,
+                inode,
+                member -> tryChoose(config, member),
+                result -> onResult(config, result))
             .enqueue(token, () -> isInTime() && board.epoch(set) <= config.epoch());
       }
+    }
+
+    /**
+     * A member may still be copying for an earlier try, until it learns of a newer token or epoch.
+     * As a source, it would change while the others copy from it.
+     */
+    private boolean tryChoose(SetConfig config, Member member) {
+      if (config.epoch() != sourceEpoch) {
+        sourceEpoch = config.epoch();
+        source = member.id();
+      }
+      return member.id() == source;
     }
 
     private void onResult(SetConfig config, ObjectSettling.Result result) {
@@ -173,7 +192,7 @@ public final class MasterSettler {
         segments.await(inode, () -> onSettled(config));
       } else if (code == ErrorCode.STALE_TOKEN) {
         then.accept(
-            Replies.failure(code, "inode " + fileOf(inode) + " has a newer token than " + token));
+            Replies.failure(code, "inode " + fileOf(inode) + " needs a newer token than " + token));
       } else {
         // The first pauses are short: most failures end with the next configuration.
         long pauseNs = Math.min(RETRY_MAX_NS, RETRY_NS << Math.min(failures++ / 4, 5));
@@ -216,13 +235,19 @@ public final class MasterSettler {
   private final class Try implements ObjectSettling.Listener {
     private final SetConfig config;
     private final long inode;
+    private final Predicate<Member> choice;
     private final Consumer<ObjectSettling.Result> then;
     private boolean hasPlace = true;
     private long leftBytes;
 
-    Try(SetConfig config, long inode, Consumer<ObjectSettling.Result> then) {
+    Try(
+        SetConfig config,
+        long inode,
+        Predicate<Member> choice,
+        Consumer<ObjectSettling.Result> then) {
       this.config = config;
       this.inode = inode;
+      this.choice = choice;
       this.then = then;
     }
 
@@ -248,6 +273,11 @@ public final class MasterSettler {
       } else {
         refuse.run();
       }
+    }
+
+    @Override
+    public boolean tryChoose(Member source) {
+      return choice.test(source);
     }
 
     @Override

@@ -60,11 +60,18 @@ final class MoveRows {
     return rows.stream().mapToLong(row -> row.getBytesTotal() - row.getBytesDone()).sum();
   }
 
+  /** Holes and the blocks that versions share are not copied. */
+  private static long takenBytes(ReplicaRow replica) {
+    return replica.getAllocatedBytes() > 0
+        ? Math.min(replica.getBytes(), replica.getAllocatedBytes())
+        : replica.getBytes();
+  }
+
   private MoveRow.Builder row(Plan.Change change) {
     SetConfig config = change.set().config();
     List<ReplicaRow> whole = config.readers().stream().map(m -> replica(config, m)).toList();
     long objects = whole.stream().mapToLong(ReplicaRow::getObjects).max().orElse(0);
-    long bytes = whole.stream().mapToLong(ReplicaRow::getBytes).max().orElse(0);
+    long bytes = whole.stream().mapToLong(MoveRows::takenBytes).max().orElse(0);
     MoveRow.Builder row =
         MoveRow.newBuilder().setSet(config.set()).setObjectsTotal(objects).setBytesTotal(bytes);
     if (change.step() instanceof Step.Scrub scrub) {
@@ -84,7 +91,8 @@ final class MoveRows {
         ReplicaRow replica = replica(config, member);
         row.setSuccessor(name(member.daemon()))
             .setObjectsDone(Math.min(objects, replica.getHealDone()))
-            .setBytesDone(Math.min(bytes, Math.max(replica.getBytes(), replica.getHealBytes())));
+            .setBytesDone(
+                Math.min(bytes, Math.max(replica.getAllocatedBytes(), replica.getHealBytes())));
       } else if (row.getSuccessor().isEmpty()
           && config.members().size() > change.set().replicas()
           && replica(config, member).getScrub().getRebuilt()) {
@@ -107,7 +115,7 @@ final class MoveRows {
       if (!replica.hasProven()) {
         row.setWaitsFor(
             name(member.daemon()) + " has to be upgraded before it can vouch for its replica");
-      } else if (scrub.getLostBlocks() > 0) {
+      } else if (scrub.getLostBlocks() + scrub.getPostponedBlocks() > 0) {
         row.setWaitsFor(name(member.daemon()) + " has damaged blocks that it could not repair");
       }
     }

@@ -65,6 +65,9 @@ final class ObjectSettling {
 
   /** Hears how a try goes. */
   interface Listener {
+    /** Whether the others may copy from this member under the token of this try. */
+    boolean tryChoose(Member source);
+
     /** The members are still copying. The slowest has so many bytes left to compare. */
     void onProgress(long leftBytes);
 
@@ -167,7 +170,9 @@ final class ObjectSettling {
       return;
     }
     Member source = source();
-    if (states.get(source.id()).getHalfRepaired()) {
+    if (!then.tryChoose(source)) {
+      then.onEnded(new Result(ErrorCode.STALE_TOKEN, null, "another source needs another token"));
+    } else if (states.get(source.id()).getHalfRepaired()) {
       RareBranch.SETTLING_KEEPS_HALF_COPY.reach();
       new HalfHealedFiles(ports, namespace).onKept(config.set(), inode);
       ports.askAll(
@@ -269,8 +274,8 @@ final class ObjectSettling {
 
   /**
    * Chooses the RW member that the others copy from: a complete copy before a half repaired or
-   * damaged one, then the shortest copy on a full disk, then the newest dirty mark, then the
-   * longest copy.
+   * damaged one, and a lost one last, then the shortest copy on a full disk, then the middle length
+   * if a vote follows, then the newest dirty mark, then the longest copy.
    */
   private Member source() {
     return members.stream()
@@ -278,7 +283,9 @@ final class ObjectSettling {
         .max(
             Comparator.comparing((Member m) -> !states.get(m.id()).getHalfRepaired())
                 .thenComparing(member -> !states.get(member.id()).getDamaged())
+                .thenComparing(member -> !states.get(member.id()).getLost())
                 .thenComparingLong(this::tightness)
+                .thenComparing(this::hasVotedLength)
                 .thenComparing(this::dirtyToken)
                 .thenComparingLong(member -> states.get(member.id()).getDirtyCycle())
                 .thenComparingLong(member -> states.get(member.id()).getSize()))
@@ -296,6 +303,22 @@ final class ObjectSettling {
     return known != null && state.getSize() >= Layouts.objectSize(known)
         ? -state.getSize()
         : Long.MIN_VALUE;
+  }
+
+  /**
+   * A power cut may have undone a truncation on some copies. The majority that decides the blocks
+   * must also decide the length (P37).
+   */
+  private boolean hasVotedLength(Member member) {
+    List<ObjectState> whole =
+        members.stream()
+            .filter(each -> each.mode() == MemberMode.RW)
+            .map(each -> states.get(each.id()))
+            .filter(state -> !state.getHalfRepaired())
+            .sorted(Comparator.comparingLong(ObjectState::getSize))
+            .toList();
+    return whole.stream().anyMatch(ObjectState::getDoubted)
+        && states.get(member.id()).getSize() == whole.get(whole.size() / 2).getSize();
   }
 
   private Token dirtyToken(Member member) {

@@ -142,6 +142,22 @@ public final class OldCopies {
     return row != null && (config.epoch() != 0 || !wasNeverInStep(row));
   }
 
+  /** How many members in step on other daemons are heard, and know of no loss (P36). */
+  long soundCopies(SetConfig config, UUID except) {
+    return config.readers().stream()
+        .filter(other -> !other.daemon().equals(except) && !daemons.isDamaged(other.daemon()))
+        .filter(other -> isSource(config, other))
+        .map(other -> current(other.daemon(), config.set()))
+        .filter(
+            row ->
+                row != null
+                    && !row.getCounting()
+                    && row.getMissingObjects() == 0
+                    && row.getScrub().getLostBlocks() == 0
+                    && row.getScrub().getPostponedBlocks() == 0)
+        .count();
+  }
+
   static boolean wasNeverInStep(ReplicaRow row) {
     return row.getScrub().getRebuilt() && row.getInStepStamp() == 0;
   }
@@ -149,7 +165,9 @@ public final class OldCopies {
   static String describe(RegisterDaemon said) {
     long stampedMs = said.getMemory().getLog().getTimeMs();
     return "an old copy of its directory"
-        + (stampedMs == 0 ? "" : ", as of " + Instant.ofEpochSecond(stampedMs / 1000));
+        + (stampedMs == 0
+            ? ", or a damaged one"
+            : ", as of " + Instant.ofEpochSecond(stampedMs / 1000));
   }
 
   static Request putAside(ReplicaRow copy) {
@@ -176,14 +194,20 @@ public final class OldCopies {
         ReportDown.newBuilder()
             .setDaemon(said.getDaemon())
             .setIncarnation(said.getBehind().getIncarnation());
-    down.getReasonBuilder()
-        .setKind(DownReason.Kind.OLD_COPY)
-        .setText(
-            "it runs from %s, and no newer replica of %s %s answers"
-                .formatted(
-                    describe(said),
-                    volumes.size() == 1 ? "volume" : "volumes",
-                    Phrases.some(volumes, ", ")));
+    String names = (volumes.size() == 1 ? "volume " : "volumes ") + Phrases.some(volumes, ", ");
+    if (said.getDamage().isEmpty()) {
+      down.getReasonBuilder()
+          .setKind(DownReason.Kind.OLD_COPY)
+          .setText(
+              "it runs from %s, and no newer replica of %s answers"
+                  .formatted(describe(said), names));
+    } else {
+      down.getReasonBuilder()
+          .setKind(DownReason.Kind.DAMAGED)
+          .setText(
+              "it waits for a sound replica of %s, because its database is damaged: %s"
+                  .formatted(names, said.getDamage().replace("\n", ". ")));
+    }
     DaemonRecord record = daemons.recordWith(down.build(), context.nowNs());
     if (record != null) {
       context.log(
@@ -197,6 +221,15 @@ public final class OldCopies {
     String text =
         "disk %s has started from %s; its replicas are compared in full before they serve"
             .formatted(name, describe(said));
+    if (!said.getDamage().isEmpty()) {
+      String damaged =
+          "disk %s has a damaged database; its replicas go to quarantine, and are rebuilt: %s"
+              .formatted(name, said.getDamage().lines().findFirst().orElse(""));
+      return EventOperations.once(
+          EventTable.warning("disk-damaged", name, damaged),
+          said.getBehind().getStartedNs(),
+          context.wallTimeNs());
+    }
     return EventOperations.once(
         EventTable.warning("disk-rolled-back", name, text),
         said.getMemory().getOwn().getStartedNs(),
@@ -210,8 +243,10 @@ public final class OldCopies {
     final List<ChangeSet> changes = new ArrayList<>();
     final List<Request> requests = new ArrayList<>();
     private final Set<Long> mayHaveForked = new HashSet<>();
+    private final boolean damaged;
 
     Plan(RegisterDaemon said, KvReader state, List<SetRecord> sets) {
+      damaged = !said.getDamage().isEmpty();
       LogPosition own = Lineage.position(state, context.appliedIndex());
       said.getHistoriesList().stream()
           .filter(history -> !Lineage.areOneHistory(history.getLog(), own))
@@ -246,9 +281,11 @@ public final class OldCopies {
           || !volume.getSetsList().contains(set.getConfig().getSet())) {
         return;
       }
+      // A damaged daemon gives up even a replica that is out of step.
+      boolean needed = damaged && soundCopies(Catalogue.config(set), member.daemon()) == 0;
       // A clone under way trusts its members across restarts (P16). It fails without this one.
       Step step =
-          volume.getState() == VolumeRecord.State.LIVE
+          volume.getState() == VolumeRecord.State.LIVE && !needed
               ? OldCopyRules.next(
                   set,
                   member,

@@ -22,6 +22,7 @@ import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.ConfigureDaemon;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.ForgetDaemon;
+import io.lockstep.wire.message.ListMovesReply;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireDaemon;
@@ -365,6 +366,13 @@ public final class Placement {
               ErrorCode.CONFLICT,
               "automatic repair needs feature level 2: lockstep cluster upgrade"));
     }
+  }
+
+  /** Names the disks whose replicas could not be rebuilt. */
+  public Reply losses() {
+    return Reply.newBuilder()
+        .setListMoves(ListMovesReply.newBuilder().addAllUnfit(forecast().againstLosses()))
+        .build();
   }
 
   /** Plans anew, so that the answer shows an order that was logged since the last tick. */

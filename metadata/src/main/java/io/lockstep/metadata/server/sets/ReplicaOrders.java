@@ -90,6 +90,7 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
               Collections.max(
                   config.members(),
                   Comparator.comparingLong(member -> inStepStamp(config, member)));
+          checkUndamaged(newest.daemon());
           sources.add(describe(newest.daemon(), config.set()));
           fallbacks.add(
               LogOperation.newBuilder()
@@ -113,6 +114,16 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
       }
     } catch (Outcome e) {
       then.accept(Replies.failure(e.code(), e.getMessage()));
+    }
+  }
+
+  private void checkUndamaged(UUID daemon) throws Outcome {
+    RegisterDaemon old = oldCopies.waiting(daemon);
+    if (old != null && !old.getDamage().isEmpty()) {
+      throw new Outcome(
+          ErrorCode.CONFLICT,
+          daemons.get(daemon).name()
+              + " has a damaged database, not an old copy: see lockstep doctor");
     }
   }
 

@@ -185,10 +185,18 @@ public final class ReplicaSets {
     int from =
         Math.floorMod(ports.nowNs() / (2 * ports.times().renewalNs()), pages) * EPOCHS_PER_RENEWAL;
     return epochs(all.subList(from, Math.min(all.size(), from + EPOCHS_PER_RENEWAL))).stream()
-        .map(
-            each ->
-                isHeard(config(each.getSet())) ? each : each.toBuilder().setSilent(true).build())
+        .map(this::withHealth)
         .toList();
+  }
+
+  private SetEpoch withHealth(SetEpoch epoch) {
+    SetConfig config = config(epoch.getSet());
+    SetEpoch.Builder told = epoch.toBuilder().setSilent(!isHeard(config));
+    config.members().stream()
+        .filter(
+            each -> daemons.isSlow(each.daemon()) || !daemons.unreachable(each.daemon()).isEmpty())
+        .forEach(each -> told.addAvoided(each.id()));
+    return told.build();
   }
 
   /** Whether enough members in step are alive for a write. */
@@ -222,6 +230,10 @@ public final class ReplicaSets {
     replicas.forEach(row -> adopted.put(row.getSet(), row.getEpoch()));
     long nowNs = ports.nowNs();
     for (long set : setsOn(daemon)) {
+      if (daemons.isDamaged(daemon) && !config(set).memberOn(daemon).takesWrites()) {
+        // A member that is heard would be healed (P36).
+        continue;
+      }
       run(
           set,
           sets.get(set)

@@ -5,8 +5,10 @@ import io.lockstep.metadata.catalogue.PlacementRules.Place;
 import io.lockstep.metadata.catalogue.PlacementRules.Retired;
 import io.lockstep.metadata.placement.Disk;
 import io.lockstep.metadata.placement.Layout;
+import io.lockstep.metadata.placement.Loss;
 import io.lockstep.metadata.placement.PlacedSet;
 import io.lockstep.metadata.placement.Shortage;
+import io.lockstep.wire.message.UnfitRebuild;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.Collection;
 import java.util.List;
@@ -16,8 +18,21 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Says why the disks could not carry out an operator's order. Immutable. */
+/** Says why the disks could not carry out an operator's order, or a rebuild. Immutable. */
 record RoomForecast(List<Disk> disks, Collection<LoggedSet> sets) {
+  /** The running disks whose replicas would not fit elsewhere, the worst first. */
+  List<UnfitRebuild> againstLosses() {
+    return Loss.unfit(disks, sets.stream().map(LoggedSet::placed).toList()).stream()
+        .map(
+            loss ->
+                UnfitRebuild.newBuilder()
+                    .setName(loss.place().name())
+                    .setBytes(loss.bytes())
+                    .setNeedsLargerDisk(loss.needsLargerDisk())
+                    .build())
+        .toList();
+  }
+
   /** Null if all replicas of the daemon fit on others. */
   @Nullable String againstDrain(Place drained) {
     Place retired = drained.with(new Retired(null, false));

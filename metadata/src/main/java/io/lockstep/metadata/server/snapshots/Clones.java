@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -139,6 +140,7 @@ public final class Clones {
 
     void log(AdvanceClone.Builder step) {
       step.setVolume(volume.getVolume()).setRowsMax(ROWS_PER_ENTRY);
+      step.setBatches(ports.level() >= FeatureLevel.FIFTH);
       ports.log(LogOperation.newBuilder().setAdvanceClone(step), this::onLogged);
     }
 

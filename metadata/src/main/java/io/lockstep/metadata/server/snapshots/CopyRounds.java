@@ -9,13 +9,17 @@ import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.wire.message.FileCopy;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
+import java.util.stream.Collectors;
 
 /**
  * Has the members make the copies that the steps of one revert or clone ask for, one round for each
@@ -23,6 +27,7 @@ import java.util.function.LongFunction;
  */
 final class CopyRounds {
   private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(500);
+  private static final int AT_ONCE_MAX = 16;
 
   // Each try has a new object, so these tokens need only be older than all that lockd gives out.
   private static final Token COPYING = new Token(0, 1);
@@ -59,18 +64,65 @@ final class CopyRounds {
     this.target = target;
   }
 
-  /** Tries each copy once. If one has failed, {@code then} is called after a pause. */
+  /**
+   * Tries the copies once, the small ones first. If one has failed, others may be left for the next
+   * round, and {@code then} is called after a pause.
+   */
   void run(List<FileCopy> copies, Consumer<Round> then) {
     started.clear();
     Map<FileCopy, ErrorCode> results = new LinkedHashMap<>();
-    for (FileCopy copy : copies) {
+    Map<Long, List<FileCopy>> bySet =
+        copies.stream()
+            .collect(Collectors.groupingBy(FileCopy::getSet, TreeMap::new, Collectors.toList()));
+    Set<Long> unanswered = new HashSet<>(bySet.keySet());
+    bySet.forEach(
+        (set, ofSet) ->
+            copySmall(
+                set,
+                ofSet,
+                made -> {
+                  made.forEach(copy -> results.put(copy, ErrorCode.OK));
+                  unanswered.remove(set);
+                  if (unanswered.isEmpty()) {
+                    copyRest(copies, results, then);
+                  }
+                }));
+  }
+
+  private void copySmall(long set, List<FileCopy> copies, Consumer<List<FileCopy>> then) {
+    SetConfig origin = board.config(set);
+    SetConfig config = target.apply(set);
+    if (origin == null || !config.isWritable()) {
+      then.accept(List.of());
+      return;
+    }
+    new SmallCopies(ports, origin, config)
+        .copy(copies, COPYING, made -> then.accept(isCurrent(origin) ? made : List.of()));
+  }
+
+  /** At another epoch, a heal may rewrite a source. Members do not check that to the end. */
+  private boolean isCurrent(SetConfig origin) {
+    return board.epoch(origin.set()) == origin.epoch();
+  }
+
+  /** Makes the copies without a result, some at a time, until one fails. */
+  private void copyRest(
+      List<FileCopy> copies, Map<FileCopy, ErrorCode> results, Consumer<Round> then) {
+    List<FileCopy> next =
+        copies.stream().filter(copy -> !results.containsKey(copy)).limit(AT_ONCE_MAX).toList();
+    if (next.isEmpty() || !results.values().stream().allMatch(ErrorCode::isOk)) {
+      Round round = judge(results);
+      ports.after(round.broken().isEmpty() ? 0 : RETRY_NS, () -> then.accept(round));
+      return;
+    }
+    int expected = results.size() + next.size();
+    for (FileCopy copy : next) {
       copy(
           copy,
           code -> {
             results.put(copy, code);
-            if (results.size() == copies.size()) {
-              Round round = judge(results);
-              ports.after(round.broken().isEmpty() ? 0 : RETRY_NS, () -> then.accept(round));
+            if (results.size() == expected) {
+              copyRest(copies, results, then);
             }
           });
     }
@@ -86,8 +138,7 @@ final class CopyRounds {
     ObjectCopy.Order order =
         new ObjectCopy.Order(
             origin, copy.getFrom(), copy.getTo(), copy.getSize(), COPYING, COPIED, copy.getLabel());
-    // At another epoch, a heal may rewrite a source. The members check only the target's epoch.
-    BooleanSupplier valid = () -> board.epoch(origin.set()) == origin.epoch();
+    BooleanSupplier valid = () -> isCurrent(origin);
     ObjectCopy next = new ObjectCopy(ports, settler, config, order, valid, then);
     started.add(next);
     next.start();

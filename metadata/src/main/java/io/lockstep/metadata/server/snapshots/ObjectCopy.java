@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.snapshots;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
@@ -36,8 +37,11 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>A member that copies from itself shares a large object whole, in the time of one range. A
- * member that is being healed must fetch every byte. If it alone holds the copy up, it is reported:
- * the next try leaves a pending mark about it, and it fetches the copy when it heals again.
+ * member that is being healed is asked when the others are done. It shares the object if it has
+ * healed that, and otherwise leaves the copy to its heal (P41).
+ *
+ * <p>Below feature level 5, such a member must fetch every byte. If it alone holds the copy up, it
+ * is reported: the next try leaves a pending mark about it.
  *
  * <p>Nobody may write either object meanwhile. After a failure the copy may be half on some
  * members, and the caller deletes it.
@@ -80,6 +84,13 @@ public final class ObjectCopy {
   /** The members that need further ranges. */
   private final List<Member> copying = new ArrayList<>();
 
+  /** The healing members that are asked when all others are done. */
+  private final List<Member> later = new ArrayList<>();
+
+  /** The ids of those that have left the copy to their heal. */
+  private final List<Integer> missedBy = new ArrayList<>();
+
+  private boolean mayLeaveToHeal;
   private long startNs;
   private boolean progressed;
 
@@ -113,9 +124,15 @@ public final class ObjectCopy {
       sealWhole();
       return;
     }
-    copying.addAll(config.writers());
+    boolean healsCopies =
+        ports.level() >= FeatureLevel.FIFTH
+            && order.origin().set() == config.set()
+            && settler.settlesHealingLast();
+    for (Member member : config.writers()) {
+      (healsCopies && member.mode() == MemberMode.WO ? later : copying).add(member);
+    }
     // A member that is dead is found within one call here, not only after the time of a range.
-    sealCopy(SealObject.newBuilder(), order.token(), () -> copyFrom(0));
+    sealCopy(config.writers(), SealObject.newBuilder(), order.token(), () -> copyFrom(0));
   }
 
   /** Whether all members have copied the first of several ranges. */
@@ -124,7 +141,8 @@ public final class ObjectCopy {
   }
 
   /** From then on, the members refuse steps with older tokens. */
-  private void sealCopy(SealObject.Builder seal, Token newest, Runnable next) {
+  private void sealCopy(
+      List<Member> members, SealObject.Builder seal, Token newest, Runnable next) {
     Request request =
         Request.newBuilder()
             .setSealObject(
@@ -134,7 +152,7 @@ public final class ObjectCopy {
                     .setToken(Convert.message(newest)))
             .build();
     ports.askAll(
-        config.writers(),
+        members,
         member -> request,
         ports.times().memberCallNs(),
         replies -> {
@@ -188,6 +206,7 @@ public final class ObjectCopy {
             .setFromInode(order.from())
             .setToken(Convert.message(order.token()))
             .setMayShareWhole(true)
+            .setMayLeaveToHeal(mayLeaveToHeal)
             .setOffset(offset)
             .setLength(last ? 0 : RANGE_BYTES);
     ports.askAll(
@@ -217,6 +236,13 @@ public final class ObjectCopy {
       RareBranch.COPY_SOURCE_DAMAGED.reach();
       copyFromOthers(offset);
     } else if (!endedByFailure(replies, false)) {
+      replies.forEach(
+          (id, reply) -> {
+            if (reply.getObjectState().getLeftToHeal()) {
+              missedBy.add(id);
+            }
+          });
+      copying.removeIf(member -> missedBy.contains(member.id()));
       copying.removeIf(
           member ->
               replies.containsKey(member.id())
@@ -226,8 +252,14 @@ public final class ObjectCopy {
   }
 
   private void continueAt(long offset) {
-    if (copying.isEmpty()) {
+    if (copying.isEmpty() && later.isEmpty()) {
       sealWhole();
+    } else if (copying.isEmpty()) {
+      copying.addAll(later);
+      later.clear();
+      mayLeaveToHeal = true;
+      startNs = ports.nowNs();
+      copyFrom(0);
     } else if (copying.stream().allMatch(member -> member.mode() == MemberMode.WO)
         && ports.nowNs() - startNs >= ports.times().memberCallNs()) {
       settler.blame(
@@ -244,7 +276,19 @@ public final class ObjectCopy {
     if (order.label().getFile() != 0) {
       seal.setLabel(order.label());
     }
-    sealCopy(seal, order.seal(), this::onWhole);
+    if (missedBy.isEmpty()) {
+      sealCopy(config.writers(), seal, order.seal(), this::onWhole);
+      return;
+    }
+    // A heal must not look for the pending marks before they exist.
+    List<Member> healing =
+        config.writers().stream().filter(member -> member.mode() != MemberMode.RW).toList();
+    seal.addAllMissedBy(missedBy);
+    sealCopy(
+        config.readers(),
+        seal,
+        order.seal(),
+        () -> sealCopy(healing, seal, order.seal(), this::onWhole));
   }
 
   private void onWhole() {

@@ -12,6 +12,7 @@ import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.FileCopy;
 import io.lockstep.wire.message.KeepObject;
 import io.lockstep.wire.message.KeepObjectReply;
 import io.lockstep.wire.message.KeptObject;
@@ -36,7 +37,8 @@ import java.util.stream.Collectors;
  * file for the first time since the newest snapshot:
  *
  * <pre>
- * log KeepObject: the copy has a number -> the members copy the file ({@link ObjectCopy})
+ * log KeepObject: the copy has a number
+ *   -> the members copy the file ({@link SmallCopies}, or else {@link ObjectCopy})
  *   -> log KeptObject: the copy is whole -> OK
  * </pre>
  *
@@ -218,6 +220,25 @@ public final class ObjectKeeper {
       }
       copy = numbered.getObject();
       underWay.add(copy);
+      SetConfig config = board.config(numbered.getSet());
+      FileCopy file =
+          FileCopy.newBuilder().setFrom(inode).setTo(copy).setSize(numbered.getSize()).build();
+      new SmallCopies(ports, config, config)
+          .copy(
+              List.of(file),
+              token,
+              made -> {
+                if (started != run) {
+                  onCopied(ErrorCode.CLOSING);
+                } else if (made.isEmpty()) {
+                  copyInSteps(numbered);
+                } else {
+                  onCopied(ErrorCode.OK);
+                }
+              });
+    }
+
+    private void copyInSteps(KeepObjectReply numbered) {
       SetConfig config = board.config(numbered.getSet());
       ObjectCopy.Order order =
           new ObjectCopy.Order(

@@ -1,5 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.MasterSettler;
@@ -59,6 +60,7 @@ public final class Reverts {
 
     void log(AdvanceRevert.Builder step) {
       step.setVolume(volume.getVolume()).setRequestId(requestId).setRowsMax(ROWS_PER_ENTRY);
+      step.setBatches(ports.level() >= FeatureLevel.FIFTH);
       ports.log(LogOperation.newBuilder().setAdvanceRevert(step), this::onLogged);
     }
 

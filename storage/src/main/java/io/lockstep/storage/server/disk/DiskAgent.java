@@ -8,6 +8,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkRules;
@@ -18,6 +19,7 @@ import io.lockstep.storage.server.DaemonCounters;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.FilesystemSync;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ObjectSync;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaDb;
@@ -35,6 +37,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
@@ -64,6 +67,12 @@ public final class DiskAgent {
   /** Looks for a copy of an object on other members. */
   public interface CopyFinder {
     void find(Replica replica, long inode, Consumer<Boolean> then);
+
+    /** Gets the block that begins with the {@code needed} bytes from a member in step. */
+    void pullBlock(Replica replica, ObjectKey key, Range needed, Consumer<Optional<byte[]>> then);
+
+    /** Such a block has replaced a damaged one. */
+    void onMended(Replica replica, ObjectKey key, long block);
   }
 
   /** What the agent's operations use. */
@@ -111,6 +120,8 @@ public final class DiskAgent {
   private final LoneSyncs lone;
   private final InlineKeeper inline;
   private final Prefetcher prefetcher;
+  private final Fetches fetches;
+  private final ChangeOrder<DiskOperation> changeOrder = new ChangeOrder<>(this::resume);
   private int batchSize;
 
   private final Map<StoredObject, SyncJob> syncs = new HashMap<>();
@@ -148,6 +159,7 @@ public final class DiskAgent {
             new InlineKeeper.Daemon(tools.data(), tools.space(), tools.io(), this::serves));
     this.lone = new LoneSyncs(agent, () -> inboxSize() > 1);
     this.prefetcher = new Prefetcher(agent.clock(), () -> batchSize + inboxSize() > 1);
+    this.fetches = new Fetches(agent.clock(), prefetcher, this::post);
   }
 
   /** Lets this agent sync many files with one call. Called before its first operation. */
@@ -167,6 +179,14 @@ public final class DiskAgent {
 
   public Prefetcher prefetcher() {
     return prefetcher;
+  }
+
+  public Fetches fetches() {
+    return fetches;
+  }
+
+  public ChangeOrder<DiskOperation> changeOrder() {
+    return changeOrder;
   }
 
   private void syncAll(FilesystemSync opened) throws IOException {

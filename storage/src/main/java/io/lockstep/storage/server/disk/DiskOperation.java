@@ -2,8 +2,14 @@ package io.lockstep.storage.server.disk;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Prefetch;
+import io.lockstep.storage.store.StoredObject;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /**
  * One operation on an object, in two steps around the agent's group commit. The first step decides,
@@ -11,6 +17,43 @@ import java.io.IOException;
  * batch is durable (I5). Confined to one disk agent once it is submitted.
  */
 public abstract class DiskOperation {
+  /** A prefetch that has found no thread for so long is skipped. */
+  private static final long FETCH_NS = TimeUnit.MINUTES.toNanos(1);
+
+  /** The offsets that were fetched. The kernel may have dropped the bytes since, or not tell. */
+  private final List<Long> fetched = new ArrayList<>(0);
+
+  /**
+   * Returns true if these bytes must come from the disk. Another thread then waits for that, and
+   * the operation is decided again afterwards (I16).
+   */
+  public final boolean awaitsBytes(DiskAgent agent, StoredObject object, long offset, long length) {
+    return length != 0 && awaitsBytes(agent, object, List.of(new Range(offset, offset + length)));
+  }
+
+  /** The same for several ranges, in rising order. */
+  public final boolean awaitsBytes(DiskAgent agent, StoredObject object, List<Range> ranges) {
+    if (ranges.isEmpty() || fetched.contains(ranges.get(0).offset())) {
+      return false;
+    }
+    object.audit().maybeForgetBadBlocks(agent.nowNs());
+    Prefetch prefetch = Prefetch.ofUncached(agent.table(), object, ranges);
+    if (prefetch == null) {
+      return false;
+    }
+    Runnable resume = () -> agent.resume(this);
+    if (agent.fetches().tryFollow(prefetch, resume)) {
+      return true;
+    }
+    fetched.add(ranges.get(0).offset());
+    return agent.fetches().tryStart(prefetch, deadlineNs(agent.nowNs()), resume);
+  }
+
+  /** After this time, nobody waits for the operation. */
+  protected long deadlineNs(long nowNs) {
+    return nowNs + FETCH_NS;
+  }
+
   /**
    * Decides. Returns true if {@link #onCommitted} must be called. Returns false if the operation is
    * answered already, or waits and will be submitted again.

@@ -48,7 +48,10 @@ public final class InlineKeeper {
    */
   record Daemon(StorageDirectory data, DiskSpace space, Executor io, LongPredicate serves) {}
 
-  private record Turn(ObjectKey key, long dueNs) {}
+  /**
+   * @param readyNs from then on, the object may join the step of another one
+   */
+  private record Turn(ObjectKey key, long readyNs, long dueNs) {}
 
   private final Agent agent;
   private final InlineObjects objects;
@@ -93,7 +96,19 @@ public final class InlineKeeper {
   }
 
   public void onCommitted(InlineObjects.Birth birth) throws Outcome {
-    enqueue(birth.key());
+    onBorn(birth, objects.lifeNs());
+  }
+
+  /**
+   * The same for a copy (P16). That is not replaced soon, so it may be written out early. Then even
+   * a few copies a second share their syncs.
+   */
+  public void onCopyCommitted(InlineObjects.Birth birth) throws Outcome {
+    onBorn(birth, objects.lifeNs() / 2);
+  }
+
+  private void onBorn(InlineObjects.Birth birth, long ageNsMin) throws Outcome {
+    enqueue(birth.key(), ageNsMin);
     objects.onCommitted(birth, hasDirectory());
   }
 
@@ -108,7 +123,12 @@ public final class InlineKeeper {
   }
 
   private void enqueue(ObjectKey key) {
-    turns.add(new Turn(key, agent.clock().nowNs() + objects.lifeNs()));
+    enqueue(key, objects.lifeNs());
+  }
+
+  private void enqueue(ObjectKey key, long ageNsMin) {
+    long nowNs = agent.clock().nowNs();
+    turns.add(new Turn(key, nowNs + ageNsMin, nowNs + objects.lifeNs()));
     maybeSchedule();
   }
 
@@ -138,7 +158,7 @@ public final class InlineKeeper {
       long nowNs = agent.clock().nowNs();
       while (keys.size() < STEP_OBJECTS_MAX
           && !turns.isEmpty()
-          && turns.peek().dueNs - nowNs <= 0) {
+          && turns.peek().readyNs - nowNs <= 0) {
         ObjectKey key = turns.remove().key;
         if (objects.has(key)) {
           keys.add(key);

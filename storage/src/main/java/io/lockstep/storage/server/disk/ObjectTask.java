@@ -2,10 +2,12 @@ package io.lockstep.storage.server.disk;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.StoredObject;
 import java.io.IOException;
+import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -20,15 +22,26 @@ public final class ObjectTask<T> extends DiskOperation {
     T run(StoredObject object) throws IOException, Outcome;
   }
 
+  /** A step that is told what was fetched for it. */
+  public interface Reading<T> {
+    T run(StoredObject object, List<Range> fetched) throws IOException, Outcome;
+  }
+
   private final DaemonContext context;
   private final ObjectKey key;
-  private final Step<T> step;
+  private final Step<List<Range>> reads;
+  private final Reading<T> step;
   private final BiConsumer<@Nullable T, ErrorCode> then;
 
   private ObjectTask(
-      DaemonContext context, ObjectKey key, Step<T> step, BiConsumer<@Nullable T, ErrorCode> then) {
+      DaemonContext context,
+      ObjectKey key,
+      Step<List<Range>> reads,
+      Reading<T> step,
+      BiConsumer<@Nullable T, ErrorCode> then) {
     this.context = context;
     this.key = key;
+    this.reads = reads;
     this.step = step;
     this.then = then;
   }
@@ -40,7 +53,28 @@ public final class ObjectTask<T> extends DiskOperation {
    */
   public static <T> void run(
       DaemonContext context, ObjectKey key, Step<T> step, BiConsumer<@Nullable T, ErrorCode> then) {
-    context.disk(key.inode()).submit(new ObjectTask<>(context, key, step, then));
+    run(context, key, Range.NONE, step, then);
+  }
+
+  /** The same for a step that reads these bytes. */
+  public static <T> void run(
+      DaemonContext context,
+      ObjectKey key,
+      Range reads,
+      Step<T> step,
+      BiConsumer<@Nullable T, ErrorCode> then) {
+    List<Range> ranges = reads.isEmpty() ? List.of() : List.of(reads);
+    read(context, key, object -> ranges, (object, fetched) -> step.run(object), then);
+  }
+
+  /** The same for a step whose bytes depend on the object. */
+  public static <T> void read(
+      DaemonContext context,
+      ObjectKey key,
+      Step<List<Range>> reads,
+      Reading<T> step,
+      BiConsumer<@Nullable T, ErrorCode> then) {
+    context.disk(key.inode()).submit(new ObjectTask<>(context, key, reads, step, then));
   }
 
   /** Makes what the steps have written durable. */
@@ -62,7 +96,12 @@ public final class ObjectTask<T> extends DiskOperation {
 
   @Override
   public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
-    T result = step.run(agent.table().object(key));
+    StoredObject object = agent.table().object(key);
+    List<Range> ranges = reads.run(object);
+    if (awaitsBytes(agent, object, ranges)) {
+      return false;
+    }
+    T result = step.run(object, ranges);
     context.toControl(() -> then.accept(result, ErrorCode.OK));
     return false;
   }

@@ -1,13 +1,19 @@
 package io.lockstep.storage.server.disk;
 
+import io.lockstep.core.Limits;
+import io.lockstep.core.Range;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.PullObject;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
 import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Asks the other members in step whether an object can be healed from one of them. Immutable. */
+/** Asks the other members in step for their copy of an object, or for a block of it. Immutable. */
 public final class OtherCopies implements DiskAgent.CopyFinder {
   private final DaemonContext context;
 
@@ -27,6 +33,57 @@ public final class OtherCopies implements DiskAgent.CopyFinder {
                 StatObject.newBuilder().setSet(replica.set).setInode(inode).setSettling(settling))
             .build();
     context.toControl(() -> askNext(replica, stat, replica.view().others().iterator(), then));
+  }
+
+  @Override
+  public void pullBlock(
+      Replica replica, ObjectKey key, Range needed, Consumer<Optional<byte[]>> then) {
+    context.toControl(
+        () -> pullFromNext(replica, key, needed, replica.view().others().iterator(), then));
+  }
+
+  private void pullFromNext(
+      Replica replica,
+      ObjectKey key,
+      Range needed,
+      Iterator<Integer> members,
+      Consumer<Optional<byte[]>> then) {
+    if (!members.hasNext()) {
+      then.accept(Optional.empty());
+      return;
+    }
+    Runnable next = () -> pullFromNext(replica, key, needed, members, then);
+    int member = members.next();
+    Peer peer = context.member(replica, member, replica.view().address(member));
+    if (peer == null) {
+      next.run();
+      return;
+    }
+    PullObject.Builder pull =
+        PullObject.newBuilder()
+            .setSet(key.set())
+            .setInode(key.inode())
+            .setOffset(needed.offset())
+            .setLength(Limits.BLOCK_BYTES);
+    peer.call(
+        Request.newBuilder().setPullObject(pull).build(),
+        // A change waits for this, and its sender waits for one timeout.
+        context.options().callTimeoutNs() / 3,
+        (reply, payload) -> {
+          byte[] bytes = payload.toByteArray();
+          payload.release();
+          boolean usable = Replies.isOk(reply) && bytes.length >= needed.length();
+          context.toControl(usable ? () -> then.accept(Optional.of(bytes)) : next);
+        });
+  }
+
+  @Override
+  public void onMended(Replica replica, ObjectKey key, long block) {
+    context.toControl(
+        () -> {
+          replica.scrub.onWrong(key, List.of(block));
+          replica.scrub.onTried(key, block, ScrubState.Result.REPAIRED);
+        });
   }
 
   private void askNext(

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * another thread runs a {@link Prefetch}, and the read then begins anew. So many reads wait for the
  * disk side by side, and yet each sees its object between two changes.
  *
- * <p>The detour costs two wake-ups. So the agent takes it only while reads keep other work waiting,
- * or would without it.
+ * <p>The detour costs two wake-ups. So the agent takes it in advance only while reads keep other
+ * work waiting, or would without it. Otherwise it first tries to read from the cache.
  *
  * <p>Confined to its disk agent, but for the volatile fields.
  */
@@ -86,7 +86,7 @@ public final class Prefetcher {
    * @param deadlineNs after this time, only {@code then} runs
    */
   public boolean tryRun(@Nullable Runnable prefetch, long deadlineNs, Runnable then) {
-    if (prefetch == null) {
+    if (prefetch == null || readers == null) {
       return false;
     }
     cachedInARow = 0;

@@ -93,8 +93,8 @@ public final class Replica {
   /** The total size of the objects, each as of when it was last settled. */
   public final LongAdder bytes = new LongAdder();
 
-  /** What the objects took on the disk when they were last measured; 0 = not known. */
-  public final AtomicLong allocatedBytes = new AtomicLong();
+  /** What the objects took on the disk when they were last measured; -1 = not known. */
+  public final AtomicLong allocatedBytes = new AtomicLong(-1);
 
   /** Whether they have to be measured again. */
   public final AtomicBoolean spaceChanged = new AtomicBoolean(true);
@@ -110,6 +110,9 @@ public final class Replica {
 
   /** Reads, writes and syncs. */
   public final RequestTallies requests = new RequestTallies();
+
+  /** Used by the control agent only. */
+  public final RunningHeal heal = new RunningHeal();
 
   /** Used by the control agent only. */
   public final ScrubState scrub;

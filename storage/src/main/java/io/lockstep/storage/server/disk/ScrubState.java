@@ -1,9 +1,12 @@
 package io.lockstep.storage.server.disk;
 
+import io.lockstep.core.Limits;
+import io.lockstep.core.Range;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ScrubPosition;
 import io.lockstep.wire.message.ScrubRow;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -19,13 +22,27 @@ public final class ScrubState {
   /** Stands for the time of the last scrub if the replica was rebuilt or found damaged since. */
   public static final long UNVERIFIED = -1;
 
-  /** Limit of lost blocks that are counted. */
+  /** Limit of each set of blocks. */
   private static final int LOST_MAX = 10_000;
 
-  /** A block that no member has right. Immutable. */
-  private record Lost(ObjectKey object, long block) {}
+  /** How a repair has ended. */
+  public enum Result {
+    /** The block is right again. */
+    REPAIRED,
+    /** Another member may have it right, so the repair is tried again. */
+    POSTPONED,
+    /** Each other member in step has answered that it lacks the block, too. */
+    LOST
+  }
 
-  private final Set<Lost> lost = new HashSet<>();
+  /** One block of an object. Immutable. */
+  public record Block(ObjectKey object, long index) {}
+
+  /** Found wrong, and not repaired since. Several repairs may meet a block, but it counts once. */
+  private final Set<Block> wrong = new HashSet<>();
+
+  private final Set<Block> postponed = new LinkedHashSet<>();
+  private final Set<Block> lost = new HashSet<>();
   private final ScrubRow.Builder row;
 
   /** The blocks that were lost when the scrub began. They count until it has read everything. */
@@ -43,7 +60,10 @@ public final class ScrubState {
   }
 
   public ScrubRow row() {
-    return row.setLostBlocks(Math.max(lostBefore, lost.size())).setLostInode(lostInode()).build();
+    return row.setLostBlocks(Math.max(lostBefore, lost.size()))
+        .setLostInode(lostInode())
+        .setPostponedBlocks(postponed.size())
+        .build();
   }
 
   private long lostInode() {
@@ -51,7 +71,16 @@ public final class ScrubState {
   }
 
   public boolean isDamaged() {
+    return hasLost() || !postponed.isEmpty();
+  }
+
+  private boolean hasLost() {
     return lostBefore > 0 || !lost.isEmpty();
+  }
+
+  /** The blocks whose repair is to be tried again. */
+  public List<Block> postponed() {
+    return List.copyOf(postponed);
   }
 
   /** When the last complete scrub has ended, in ms since 1970; 0 = none since it was built. */
@@ -73,7 +102,7 @@ public final class ScrubState {
 
   /** Whether a member that no repair has asked may have a lost block. */
   public boolean mayRepairMore(long epoch) {
-    return isDamaged() && epoch > triedEpoch;
+    return hasLost() && epoch > triedEpoch;
   }
 
   public void onQueued() {
@@ -83,6 +112,7 @@ public final class ScrubState {
   public void onBegun(ScrubPosition from) {
     lostBefore = Math.max(lostBefore, lost.size());
     inodeLostBefore = lostInode();
+    wrong.removeAll(lost);
     lost.clear();
     row.setRunning(true)
         .setObjectsDone(from.objectsDone())
@@ -132,7 +162,10 @@ public final class ScrubState {
   public void onWrong(ObjectKey key, List<Long> found) {
     // Each read of a lost block finds it again.
     List<Long> blocks =
-        found.stream().filter(block -> !lost.contains(new Lost(key, block))).toList();
+        found.stream().filter(block -> !wrong.contains(new Block(key, block))).toList();
+    blocks.stream()
+        .limit(LOST_MAX - wrong.size())
+        .forEach(block -> wrong.add(new Block(key, block)));
     if (!blocks.isEmpty()) {
       LOG.warn(
           "object {}: {} blocks are wrong, the first is {}", key, blocks.size(), blocks.get(0));
@@ -140,14 +173,44 @@ public final class ScrubState {
     }
   }
 
-  public void onRepaired(ObjectKey key, long block, boolean done) {
-    if (done) {
-      LOG.info("object {}: block {} is repaired", key, block);
+  /**
+   * Of the blocks in these parts, just these are wrong now. A heal or a program may have replaced
+   * others.
+   */
+  public void onRead(ObjectKey key, List<Range> parts, List<Long> found) {
+    for (Block block : List.copyOf(wrong)) {
+      Range first =
+          new Range(block.index() * Limits.BLOCK_BYTES, block.index() * Limits.BLOCK_BYTES + 1);
+      boolean read = block.object().equals(key) && parts.stream().anyMatch(first::overlaps);
+      if (read && !found.contains(block.index())) {
+        onTried(key, block.index(), Result.REPAIRED);
+      }
+    }
+    onWrong(key, found);
+  }
+
+  public void onTried(ObjectKey key, long index, Result result) {
+    Block block = new Block(key, index);
+    if (!wrong.contains(block) && wrong.size() < LOST_MAX) {
+      // Another repair was faster.
+      return;
+    }
+    String name = "object " + key + ", block " + index;
+    if (result == Result.REPAIRED) {
+      LOG.info("object {}: block {} is repaired", key, index);
       row.setRepairedBlocks(row.getRepairedBlocks() + 1);
-      lost.remove(new Lost(key, block));
-    } else if (lost.size() < LOST_MAX && lost.add(new Lost(key, block))) {
-      onProblem(
-          "object " + key + ", block " + block + ": no other member in step has the right bytes");
+      List.of(wrong, postponed, lost).forEach(blocks -> blocks.remove(block));
+    } else if (result == Result.POSTPONED) {
+      lost.remove(block);
+      row.setProblem(name + " is not repaired yet; the daemon tries again by itself");
+      if (wrong.contains(block) && postponed.add(block)) {
+        onProblem(row.getProblem());
+      }
+    } else {
+      postponed.remove(block);
+      if (lost.size() < LOST_MAX && lost.add(block)) {
+        onProblem(name + ": no other member in step has the right bytes");
+      }
     }
   }
 

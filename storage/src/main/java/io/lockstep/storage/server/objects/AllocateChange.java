@@ -10,6 +10,7 @@ import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Reply;
+import java.util.List;
 
 /**
  * Executes fallocate(2). In a zeroed range, it writes zeros where the bytes are not zero. The
@@ -50,6 +51,14 @@ final class AllocateChange extends ChangeOperation {
   @Override
   Regions changedBytes(StoredObject target) {
     return zeroes ? Regions.of(range.offset(), range.end()) : Regions.NONE;
+  }
+
+  @Override
+  List<Long> cuts(long size) {
+    if (zeroes) {
+      return cutsOf(range, size);
+    }
+    return range.end() > size ? List.of(size) : List.of();
   }
 
   @Override

@@ -16,6 +16,7 @@ import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.InlineObjects;
+import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ReservedSpace;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
@@ -24,6 +25,7 @@ import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.Reply;
 import java.io.IOException;
+import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -35,14 +37,17 @@ import org.jspecify.annotations.Nullable;
 abstract class ChangeOperation extends RequestOperation {
 
   private final ObjectContext context;
+  private final CutBlocks cutBlocks;
   private StoredObject object;
   private Replica.View view;
   private boolean synced;
+  private boolean awaitsBlock;
   private InlineObjects.@Nullable Birth birth;
 
   ChangeOperation(Call call, ObjectContext context) {
     super(call);
     this.context = context;
+    this.cutBlocks = new CutBlocks(call.replica(), this, this::othersHaveAllOf);
   }
 
   /** Whether the change touches bytes, not only marks. */
@@ -50,6 +55,22 @@ abstract class ChangeOperation extends RequestOperation {
 
   /** The bytes that may change (I13). The zeros by which the object grows do not count. */
   abstract Regions changedBytes(StoredObject target);
+
+  /** The offsets at which bytes that stay meet changed ones, or the zeros of a growth. */
+  List<Long> cuts(long size) {
+    return List.of();
+  }
+
+  /** How much of an object of this size the change does not cut off. */
+  long keptSize(long size) {
+    return size;
+  }
+
+  /** The {@link #cuts} of a change that fills this range. */
+  static List<Long> cutsOf(Range range, long size) {
+    long first = Math.min(range.offset(), size);
+    return range.end() < size ? List.of(first, range.end()) : List.of(first);
+  }
 
   /** How many more bytes the change may need on the disk; never negative. */
   abstract long bytesNeeded(StoredObject target);
@@ -91,6 +112,30 @@ abstract class ChangeOperation extends RequestOperation {
 
   @Override
   public final boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
+    ObjectKey key = new ObjectKey(replica().set, context.getInode());
+    if (!agent.changeOrder().isTurnOf(key, this)) {
+      return false;
+    }
+    awaitsBlock = false;
+    try {
+      return decide(agent, batch);
+    } finally {
+      if (awaitsBlock) {
+        agent.changeOrder().keepTurn(key, this);
+      } else {
+        agent.changeOrder().endTurn(key);
+      }
+    }
+  }
+
+  /** False if this copy may have a write in these bytes that is still on its way to the others. */
+  private boolean othersHaveAllOf(Range bytes) {
+    return view.mode() == MemberMode.WO
+        ? object.repair().taken(view.epoch()).leaves(bytes)
+        : Regions.of(List.of(bytes)).narrowedTo(object.marks().regions().unsettled()).isEmpty();
+  }
+
+  private boolean decide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
     checkDeadline(agent);
     view =
         touchesData()
@@ -120,6 +165,16 @@ abstract class ChangeOperation extends RequestOperation {
       agent.sync(object, (code, message) -> agent.resume(this));
       return false;
     }
+    // A healing copy may have any length.
+    long keptSize = view.mode() == MemberMode.RW ? keptSize(object.sizeBytes()) : 0;
+    Regions changed = changedBytes(object);
+    awaitsBlock =
+        cutBlocks.holds(agent, object, cuts(object.sizeBytes()), keptSize)
+            || (call.payload().sizeBytes() > 0
+                && cutBlocks.holdsForLastBlock(agent, object, changed));
+    if (awaitsBlock) {
+      return false;
+    }
     Decision decision =
         agent
             .markRules()
@@ -128,7 +183,7 @@ abstract class ChangeOperation extends RequestOperation {
                 new WriteContext(
                     token, context.getCycle(), 0, view.epoch(), context.getAbsentList()),
                 touchesData(),
-                changedBytes(object),
+                cutBlocks.addTo(changed),
                 object.sizeBytes());
     if (decision instanceof Decision.Refuse refuse) {
       onRefused(agent, token, refuse.code());
@@ -179,6 +234,7 @@ abstract class ChangeOperation extends RequestOperation {
       throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " is damaged");
     }
     checkSize(agent.markRules().sizes());
+    cutBlocks.checkReadable(object);
     if (touchesData() && !object.isUnsynced() && agent.table().openFiles().isFull()) {
       throw new Outcome(ErrorCode.BUSY, "too many files of this member wait for a sync");
     }
@@ -238,6 +294,7 @@ abstract class ChangeOperation extends RequestOperation {
         });
     Reply done = view.mode() == MemberMode.RW ? count(object) : Replies.OK;
     if (birth == null) {
+      cutBlocks.mend(agent, object);
       apply(object);
     } else {
       agent.inline().onCommitted(birth);

@@ -40,13 +40,23 @@ public final class Changes {
       }
 
       @Override
+      List<Long> cuts(long size) {
+        List<Long> cuts = new ArrayList<>();
+        for (Range range : ranges) {
+          cuts.addAll(range.isEmpty() ? List.of() : cutsOf(range, size));
+        }
+        return cuts;
+      }
+
+      @Override
       long bytesNeeded(StoredObject target) {
         return length;
       }
 
       @Override
       boolean tryTakeSpace(DiskAgent agent, StoredObject target) {
-        return super.tryTakeSpace(agent, target) || target.reservation().holds(ranges);
+        return super.tryTakeSpace(agent, target)
+            || target.reservation().needsNoSpace(ranges, agent.space());
       }
 
       @Override
@@ -138,6 +148,16 @@ public final class Changes {
       @Override
       void checkArguments() throws Outcome {
         checkRange(request.getSize(), 0);
+      }
+
+      @Override
+      List<Long> cuts(long size) {
+        return size == request.getSize() ? List.of() : List.of(keptSize(size));
+      }
+
+      @Override
+      long keptSize(long size) {
+        return Math.min(size, request.getSize());
       }
 
       @Override

@@ -2,6 +2,7 @@ package io.lockstep.storage.server.objects;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.ObjectMarks;
@@ -11,6 +12,7 @@ import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.disk.SyncGroup;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Doubts;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Convert;
@@ -96,7 +98,8 @@ public abstract class ItemOperation extends DiskOperation {
         DiskAgent.SyncListener listener =
             (code, message) -> {
               if (code.isOk()) {
-                if (request.getAllocated()) {
+                if (request.getAllocated()
+                    && (!agent.space().seeksSlowly() || object.reservation().isGuessedByMount())) {
                   gather.noteAllocated(inode, object.occupied().total());
                 }
                 done();
@@ -187,6 +190,11 @@ public abstract class ItemOperation extends DiskOperation {
       next = marks.withPresent(object.exists()).withSize(object.sizeBytes());
       object.flushSums(batch);
       object.repair().forgetResidue();
+      new Doubts(object).resolve(Range.ALL);
+      if (!replica.healClaims.holds(object.key().inode())) {
+        // The sources have all these writes, so a heal that asks them later cannot undo one (P10).
+        object.repair().clearTaken();
+      }
     }
     // From now on this may be the last good copy, which a power cut must not discredit again.
     boolean restored = !mayBeKept(replica, object.marks()) && !next.healing();

@@ -1,20 +1,17 @@
 package io.lockstep.storage.server.objects;
 
-import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.Found;
-import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.InlineRows;
+import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.Relatives;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListMarksReply;
-import io.lockstep.wire.message.ListSharedBlocks;
-import io.lockstep.wire.message.ListSharedBlocksReply;
 import io.lockstep.wire.message.ObjectState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,9 +31,11 @@ public final class Listings {
   private final ReplicaDb db;
   private final ReplicaDirectory directories;
   private final InlineRows inline;
+  private final Layers layers;
 
-  public Listings(ReplicaDb db, ReplicaDirectory directories, InlineRows inline) {
-    this.inline = inline;
+  public Listings(ReplicaDb db, ReplicaDirectory directories, Layers layers) {
+    this.layers = layers;
+    this.inline = layers.inline();
     this.db = db;
     this.directories = directories;
   }
@@ -52,22 +51,6 @@ public final class Listings {
   /** Lists all objects and tombstones. */
   public ListMarksReply all(long set, long cursor, int entriesMax) throws IOException, Outcome {
     return page(set, cursor, false, entriesMax, marks -> true);
-  }
-
-  public ListSharedBlocksReply shared(ListSharedBlocks request) throws IOException {
-    ObjectKey key = new ObjectKey(request.getSet(), request.getInode());
-    long from = Integer.toUnsignedLong(request.getFirstBlock());
-    long to =
-        from + Math.min(HealEffect.Borrow.BLOCKS_MAX, Integer.toUnsignedLong(request.getBlocks()));
-    ListSharedBlocksReply.Builder reply = ListSharedBlocksReply.newBuilder();
-    Relatives.sharedBlocks(db, key, from, to)
-        .forEach(
-            (inode, blocks) ->
-                reply
-                    .addRelativesBuilder()
-                    .setInode(inode)
-                    .setBlocks(ByteString.copyFrom(blocks.toByteArray())));
-    return reply.build();
   }
 
   private ListMarksReply page(
@@ -95,8 +78,10 @@ public final class Listings {
           return true;
         });
     for (int i = 0; i < keys.size(); i++) {
-      reply.addObjects(
-          state(keys.get(i), found.get(i)).setEldest(Relatives.eldest(db, keys.get(i))));
+      ObjectKey key = keys.get(i);
+      long eldest = Relatives.eldest(db, key);
+      long kin = eldest == 0 ? 0 : Relatives.kin(layers, key);
+      reply.addObjects(state(key, found.get(i)).setEldest(eldest).setKin(kin));
     }
     return reply.setEnd(!more[0]).build();
   }

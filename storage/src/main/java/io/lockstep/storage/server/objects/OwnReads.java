@@ -15,12 +15,15 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 
 /**
- * Reads another object of this daemon for a repair whose source is the member itself. The answers
- * are those that another member would send. Immutable.
+ * Reads an object of this daemon for a vote, or for a repair whose source is the member itself. The
+ * answers are those that another member would send. Immutable.
  */
 public final class OwnReads {
   private static final PeerIdentity SELF =
       new PeerIdentity(Role.STORAGE, Holder.OF_SECRET, "this daemon", 0, 0, null, 0, push -> false);
+
+  /** A copy for a snapshot or clone waits until its source has no doubted blocks. */
+  private static final DoubtedReads SETTLED = (operation, object, offset, length) -> false;
 
   private final DaemonContext context;
   private final long set;
@@ -49,11 +52,15 @@ public final class OwnReads {
       case HASH_OBJECT ->
           context
               .disk(request.getHashObject().getInode())
-              .submit(Reads.hash(call, request.getHashObject()));
+              .submit(Reads.hash(call, request.getHashObject(), SETTLED));
       case PULL_OBJECT ->
           context
               .disk(request.getPullObject().getInode())
               .submit(Reads.pull(call, request.getPullObject()));
+      case CAST_BALLOT ->
+          context
+              .disk(request.getCastBallot().getInode())
+              .submit(new BallotRead(call, request.getCastBallot()));
       default -> throw Check.unreachable("%s reads no object", request.getBodyCase());
     }
   }

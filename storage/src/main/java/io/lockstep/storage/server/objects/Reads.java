@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkedRegions;
@@ -15,6 +16,7 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
 import io.lockstep.storage.store.BlockHashes;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Doubts;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.Prefetch;
 import io.lockstep.storage.store.StoredObject;
@@ -75,7 +77,7 @@ public final class Reads {
   }
 
   /** Reads bytes for a client. */
-  public static DiskOperation read(Call call, ReadObject request) {
+  public static DiskOperation read(Call call, ReadObject request, DoubtedReads votes) {
     return new ClientRead(call, request.getContext()) {
       private boolean prefetched;
       private long beginNs;
@@ -91,12 +93,22 @@ public final class Reads {
         ObjectKey key = new ObjectKey(replica().set, request.getContext().getInode());
         Prefetch prefetch =
             Prefetch.of(agent.table(), key, request.getOffset(), request.getLength());
-        return agent.prefetcher().tryRun(prefetch, call.deadlineNs(), () -> agent.resume(this));
+        return prefetch != null
+            && agent.fetches().tryStart(prefetch, call.deadlineNs(), () -> agent.resume(this));
       }
 
       @Override
       void answer(DiskAgent agent, StoredObject object) throws Outcome {
-        Payload bytes = object.read(request.getOffset(), request.getLength());
+        if (votes.holds(this, object, request.getOffset(), request.getLength())) {
+          return;
+        }
+        Payload bytes = object.read(request.getOffset(), request.getLength(), /* waits= */ false);
+        if (bytes == null) {
+          if (awaitsBytes(agent, object, request.getOffset(), request.getLength())) {
+            return;
+          }
+          bytes = object.read(request.getOffset(), request.getLength());
+        }
         agent.prefetcher().onRead(beginNs);
         agent.counters().reads.increment();
         agent.counters().readBytes.add(bytes.sizeBytes());
@@ -134,6 +146,9 @@ public final class Reads {
         checkDeadline(agent);
         checkRead(request.getOffset(), request.getLength());
         StoredObject object = object(agent, request.getInode());
+        if (awaitsBytes(agent, object, request.getOffset(), request.getLength())) {
+          return false;
+        }
         if (request.getUnchecked()) {
           reply(Replies.OK, Payload.of(object.audit().uncheckedBlock(request.getOffset())));
           return false;
@@ -192,6 +207,7 @@ public final class Reads {
         ObjectState.Builder state =
             reply.getObjectStateBuilder().setStamp(object.repair().stamp(agent.nowNs()));
         state.setDiskFull(request.getSettling() && agent.space().isFull(agent.nowNs()));
+        state.setDoubted(!new Doubts(object).within(Range.ALL).isEmpty());
         Regions reserved = object.reservation().regions();
         if (!reserved.isEmpty()) {
           state
@@ -216,7 +232,7 @@ public final class Reads {
     };
   }
 
-  public static DiskOperation hash(Call call, HashObject request) {
+  public static DiskOperation hash(Call call, HashObject request, DoubtedReads votes) {
     return new RequestOperation(call) {
       @Override
       public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
@@ -228,13 +244,17 @@ public final class Reads {
         StoredObject object = object(agent, request.getInode());
         checkSource(agent, object);
         int blocks = Math.max(0, Math.min(request.getBlocks(), HASH_BLOCKS_MAX));
+        long length = (long) blocks * Limits.BLOCK_BYTES;
+        if ((request.getVerified() && votes.holds(this, object, request.getOffset(), length))
+            || awaitsBytes(agent, object, request.getOffset(), length)) {
+          return false;
+        }
         object.refresh();
         BlockHashes hashes =
             request.getVerified() && agent.healRules().verifiesSource()
                 ? sourceHashes(agent, object, request.getOffset(), blocks)
                 : object.audit().hashesOnDisk(request.getOffset(), blocks);
-        long end =
-            Math.min(request.getOffset(), object.sizeBytes()) + (long) blocks * Limits.BLOCK_BYTES;
+        long end = Math.min(request.getOffset(), object.sizeBytes()) + length;
         long holeEnd = request.getTellsHole() ? object.audit().holeEnd(end) : 0;
         reply(
             Reply.newBuilder()
@@ -243,9 +263,7 @@ public final class Reads {
                         .setSize(object.sizeBytes())
                         .setCrcs(ByteString.copyFrom(hashes.crcs()))
                         .setMixedCrcs(ByteString.copyFrom(hashes.mixed()))
-                        .setState(
-                            markOver(
-                                object, request.getOffset(), (long) blocks * Limits.BLOCK_BYTES))
+                        .setState(markOver(object, request.getOffset(), length))
                         .setHoleEnd(holeEnd)
                         .setExists(object.exists()))
                 .build());
@@ -286,7 +304,13 @@ public final class Reads {
               refuse.code(), "object " + object.key() + " knows token " + object.marks().newest());
         }
         Decision.Admit admit = (Decision.Admit) decision;
-        ObjectMarks next = agent.labelled(admit.marks(), request.getLabel());
+        List<Integer> missedBy =
+            request.getMissedByList().stream().filter(id -> id != view.member()).toList();
+        ObjectMarks next =
+            agent
+                .markRules()
+                .onCopyMissed(
+                    agent.labelled(admit.marks(), request.getLabel()), missedBy, view.epoch());
         if (admit.persist() || !next.equals(admit.marks())) {
           agent.putMarks(replica(), object, next, batch, true);
         }
@@ -307,6 +331,8 @@ public final class Reads {
                 sealed
                     .getObjectStateBuilder()
                     .setDamaged(object.isDamaged())
+                    .setLost(object.marks().copy().isUntrusted())
+                    .setDoubted(!new Doubts(object).within(Range.ALL).isEmpty())
                     .setDiskFull(agent.space().isFull(agent.nowNs()));
                 reply(sealed.build());
               } else {

@@ -41,6 +41,11 @@ public abstract class RequestOperation extends DiskOperation {
     this.call = call;
   }
 
+  @Override
+  protected final long deadlineNs(long nowNs) {
+    return call.deadlineNs();
+  }
+
   public final Replica replica() {
     return call.replica();
   }
@@ -110,7 +115,7 @@ public abstract class RequestOperation extends DiskOperation {
             .map(range -> Range.ALL.narrowedTo(range.getOffset(), range.getEnd()))
             .toList();
     Reply.Builder reply = Reply.newBuilder();
-    object.occupied().within(ranges, quickly).ifPresent(reply::setOccupiedBytes);
+    object.reservation().countForMount(ranges, quickly).ifPresent(reply::setOccupiedBytes);
     return reply.build();
   }
 }

@@ -1,67 +1,206 @@
 package io.lockstep.storage.server.repair;
 
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.HealLoan;
 import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.wire.message.ListSharedBlocksReply;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ListSharedBlocks;
+import io.lockstep.wire.message.ListSharedBlocksReply.Relative;
+import io.lockstep.wire.message.Reply;
 import java.io.IOException;
+import java.nio.IntBuffer;
+import java.util.ArrayDeque;
 import java.util.BitSet;
-import java.util.Iterator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 
 /**
  * Lets an object that is being healed share one range with its local relatives, as it does at the
  * source. A loan that fails costs only space: the comparison that follows copies what is wrong.
- * Confined to one disk agent at a time.
+ *
+ * <pre>
+ * ask the source -> borrow from each relative -> ask the source again
+ * </pre>
+ *
+ * <p>A block that both answers name has not changed at the source in between. If no mark of the
+ * relative covers it on either member, it is right, and needs no comparison (P40).
+ *
+ * <p>Confined to the control agent, and during the loans to one disk agent at a time.
  */
 final class Borrowing {
   /** How many syncs an object that is written all the time gets to come to rest. */
   private static final int SYNCS_MAX = 16;
 
+  /** More would not fit into a request. */
+  private static final int HOLDERS_MAX = 16_384;
+
+  /** Asks the source, and answers on the control agent. */
+  interface Source {
+    void ask(ListSharedBlocks.Builder list, Consumer<Reply> onReply);
+  }
+
+  /**
+   * A relative on this daemon.
+   *
+   * @param owner of the step that lends
+   * @param unmarked those of the blocks that no mark at the source covers
+   */
+  private record Lender(RepairOperation.Owner owner, long inode, BitSet blocks, BitSet unmarked) {
+    ObjectKey key() {
+      return new ObjectKey(owner.replica().set, inode);
+    }
+  }
+
   private final DaemonContext context;
   private final RepairOperation.Owner owner;
   private final HealEffect.Borrow borrow;
-  private final Iterator<ListSharedBlocksReply.Relative> lenders;
-  private final Runnable then;
+  private final Source source;
+  private final BiConsumer<ErrorCode, BitSet> then;
+  private final ListSharedBlocks.Builder list = ListSharedBlocks.newBuilder();
 
+  /** The replicas that the source was told of, by set. */
+  private final Map<Long, RepairOperation.Owner> holders = new HashMap<>();
+
+  private final ArrayDeque<Lender> lenders = new ArrayDeque<>();
+
+  /** By lender, the borrowed blocks that were unmarked on both members. */
+  private final Map<ObjectKey, BitSet> unmarked = new HashMap<>();
+
+  private final int[] sums;
+
+  /**
+   * @param then gets the blocks that equal those of the source, on the control agent
+   */
   Borrowing(
       DaemonContext context,
       RepairOperation.Owner owner,
       HealEffect.Borrow borrow,
-      ListSharedBlocksReply shared,
-      Runnable then) {
+      Source source,
+      BiConsumer<ErrorCode, BitSet> then) {
     this.context = context;
     this.owner = owner;
     this.borrow = borrow;
-    this.lenders = shared.getRelativesList().iterator();
+    this.source = source;
     this.then = then;
+    this.sums = new int[borrow.blocks()];
   }
 
-  /** Borrows from the next relative, or ends on the control agent. */
-  void next() {
-    if (lenders.hasNext()) {
-      ListSharedBlocksReply.Relative lender = lenders.next();
-      BitSet blocks = BitSet.valueOf(lender.getBlocks().asReadOnlyByteBuffer());
-      context
-          .disk(lender.getInode())
-          .resume(new Lend(lender.getInode(), blocks.get(0, borrow.blocks())));
-    } else {
-      context.toControl(then);
+  void start() {
+    list.setSet(owner.replica().set)
+        .setInode(borrow.inode())
+        .setFirstBlock((int) borrow.firstBlock())
+        .setBlocks(borrow.blocks());
+    holders.put(owner.replica().set, owner);
+    if (context.data().level() >= FeatureLevel.FIFTH) {
+      addHolder(owner.replica(), owner.epoch(), 0);
+    }
+    if (borrow.hasKin()) {
+      context.replicas().values().stream()
+          .filter(other -> other.set != owner.replica().set && !other.isLost())
+          .limit(HOLDERS_MAX)
+          .forEach(this::maybeAddHolder);
+    }
+    source.ask(list, this::onListed);
+  }
+
+  private void maybeAddHolder(Replica other) {
+    Replica.View view = other.view();
+    long inodeMax = other.heal.inodeMax(view.mode(), view.epoch());
+    if (inodeMax != 0) {
+      Repair lending = new Repair(Repair.Kind.HEAL, 0, view.epoch(), Token.NONE);
+      holders.put(
+          other.set, new RepairOperation.Owner(other, lending, (cause, inode) -> {}, inode -> {}));
+      addHolder(other, view.epoch(), inodeMax);
     }
   }
 
+  private void addHolder(Replica replica, long epoch, long inodeMax) {
+    list.addHoldersBuilder()
+        .setSet(replica.set)
+        .setEpoch(epoch)
+        .setMember(replica.view().member())
+        .setInodeMax(inodeMax);
+  }
+
+  private void onListed(Reply reply) {
+    if (!Replies.isOk(reply)) {
+      then.accept(Replies.code(reply), new BitSet());
+      return;
+    }
+    for (Relative relative : reply.getListSharedBlocks().getRelativesList()) {
+      RepairOperation.Owner holder = holders.get(key(relative).set());
+      if (holder != null) {
+        Replica replica = holder.replica();
+        boolean trusted =
+            replica.heal.trustsMarksOf(relative.getInode(), replica.view().mode(), holder.epoch());
+        lenders.add(
+            new Lender(
+                holder,
+                relative.getInode(),
+                blocks(relative.getBlocks()),
+                trusted ? blocks(relative.getUnmarked()) : new BitSet()));
+      }
+    }
+    next();
+  }
+
+  private ObjectKey key(Relative relative) {
+    return new ObjectKey(
+        relative.getSet() == 0 ? owner.replica().set : relative.getSet(), relative.getInode());
+  }
+
+  private BitSet blocks(ByteString bits) {
+    return BitSet.valueOf(bits.asReadOnlyByteBuffer()).get(0, borrow.blocks());
+  }
+
+  /** Borrows from the next relative, or goes on on the control agent. */
+  private void next() {
+    Lender lender = lenders.poll();
+    if (lender != null) {
+      context.disk(lender.inode).resume(new Lend(lender));
+    } else if (unmarked.values().stream().allMatch(BitSet::isEmpty)) {
+      context.toControl(() -> then.accept(ErrorCode.OK, new BitSet()));
+    } else {
+      context.toControl(() -> source.ask(list.setTellsSums(true), this::onListedAgain));
+    }
+  }
+
+  private void onListedAgain(Reply reply) {
+    BitSet equal = new BitSet();
+    for (Relative relative : reply.getListSharedBlocks().getRelativesList()) {
+      BitSet still = blocks(relative.getUnmarked());
+      still.and(unmarked.getOrDefault(key(relative), new BitSet()));
+      equal.or(still);
+    }
+    // Equal checksums prove nothing, but different ones show a lender that is not what it should
+    // be.
+    IntBuffer stored = reply.getListSharedBlocks().getSums().asReadOnlyByteBuffer().asIntBuffer();
+    for (int i = equal.nextSetBit(0); i >= 0; i = equal.nextSetBit(i + 1)) {
+      equal.set(i, i < stored.limit() && stored.get(i) == sums[i]);
+    }
+    then.accept(Replies.code(reply), equal);
+  }
+
   /** Brings an object to rest if it can, and then acts on it. */
-  private abstract class AtRest extends RepairOperation {
+  private abstract static class AtRest extends RepairOperation {
     private int syncs;
 
-    AtRest(Repair.Step step, long inode, Runnable onEnded) {
-      super(Borrowing.this.owner, step, inode, code -> onEnded.run());
+    AtRest(Owner owner, Repair.Step step, long inode, Runnable onEnded) {
+      super(owner, step, inode, code -> onEnded.run());
     }
 
     abstract void act(DiskAgent agent, boolean atRest) throws IOException, Outcome;
@@ -87,38 +226,44 @@ final class Borrowing {
   }
 
   private final class Lend extends AtRest {
-    private final BitSet blocks;
+    private final Lender lender;
 
-    Lend(long inode, BitSet blocks) {
-      super(Repair.Step.LEND, inode, Borrowing.this::next);
-      this.blocks = blocks;
+    Lend(Lender lender) {
+      super(lender.owner, Repair.Step.LEND, lender.inode, Borrowing.this::next);
+      this.lender = lender;
     }
 
     @Override
     void act(DiskAgent agent, boolean atRest) throws IOException, Outcome {
-      ObjectKey borrower = new ObjectKey(owner.replica().set, borrow.inode());
+      ObjectKey borrower = new ObjectKey(Borrowing.this.owner.replica().set, borrow.inode());
       HealLoan loan =
           HealLoan.tryOpen(
-              context.layers(), object(), borrower, borrow.firstBlock(), blocks, atRest);
+              context.layers(), object(), borrower, borrow.firstBlock(), lender.blocks, atRest);
       if (loan == null) {
         next();
       } else {
-        context.disk(borrow.inode()).resume(new Take(loan));
+        if (object().marks().hasPendingFor(owner.replica().view().member())) {
+          lender.unmarked.clear();
+        }
+        context.disk(borrow.inode()).resume(new Take(lender, loan));
       }
     }
   }
 
   private final class Take extends AtRest {
+    private final Lender lender;
     private final HealLoan loan;
 
-    Take(HealLoan loan) {
+    Take(Lender lender, HealLoan loan) {
       super(
+          Borrowing.this.owner,
           Repair.Step.WORK,
           borrow.inode(),
           () -> {
             loan.close();
             next();
           });
+      this.lender = lender;
       this.loan = loan;
     }
 
@@ -140,6 +285,10 @@ final class Borrowing {
       if (atRest && object().marks().healing()) {
         loan.giveTo(
             object(), range -> agent.healRules().writable(taken(), range.offset(), range.end()));
+        BitSet given = loan.givenUnmarked();
+        given.and(lender.unmarked);
+        given.stream().forEach(i -> sums[i] = loan.sumOf(i));
+        unmarked.put(lender.key(), given);
       }
       done();
     }

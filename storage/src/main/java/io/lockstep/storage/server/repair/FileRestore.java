@@ -9,6 +9,7 @@ import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.ObjectTask;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.disk.ScrubState.Result;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.SparseFile;
 import io.lockstep.storage.store.StoredObject;
@@ -49,7 +50,7 @@ final class FileRestore {
   private final Replica replica;
   private final Replica.View view;
   private final ObjectKey key;
-  private final Consumer<Boolean> then;
+  private final Consumer<Result> then;
   private final Path fresh;
 
   /** The last one that has delivered comes first. */
@@ -58,13 +59,18 @@ final class FileRestore {
   /** Up to here, a source has reported a hole. */
   private long holeEnd;
 
+  private Result failure = Result.POSTPONED;
+
+  /** Whether a source has not said if it has the bytes that are asked for now. */
+  private boolean unanswered;
+
   private ObjectMarks marks = ObjectMarks.NONE;
   private @Nullable SparseFile target;
 
   /**
    * @param then learns whether the file is whole again
    */
-  FileRestore(DaemonContext context, Replica replica, ObjectKey key, Consumer<Boolean> then) {
+  FileRestore(DaemonContext context, Replica replica, ObjectKey key, Consumer<Result> then) {
     this.context = context;
     this.replica = replica;
     this.view = replica.view();
@@ -77,6 +83,7 @@ final class FileRestore {
   void start() {
     sources.addAll(view.others());
     onObject(
+        Range.NONE,
         StoredObject::marks,
         found -> {
           marks = found;
@@ -96,7 +103,10 @@ final class FileRestore {
       return;
     }
     long end = Math.min(marks.size(), offset + STEP_BYTES);
-    onObject(object -> object.audit().soundBlocks(offset, end), own -> fill(own, offset, end));
+    onObject(
+        new Range(offset, end),
+        object -> object.audit().soundBlocks(offset, end),
+        own -> fill(own, offset, end));
   }
 
   /** Fetches what the pieces lack from {@code offset} on, and then writes all of them. */
@@ -125,6 +135,7 @@ final class FileRestore {
    */
   private void pull(Range gap, int tries, String cause, Consumer<byte[]> onBytes) {
     if (tries == 0) {
+      failure = unanswered ? Result.POSTPONED : Result.LOST;
       fail(cause);
       return;
     }
@@ -143,14 +154,21 @@ final class FileRestore {
         (reply, bytes) -> {
           if (Replies.isOk(reply) && bytes.length == length) {
             holeEnd = reply.getObjectState().getHoleEnd();
+            unanswered = false;
             onBytes.accept(bytes);
             return;
           }
           String cut =
               "the copy at " + address + " has " + (gap.offset() + bytes.length) + " bytes";
+          unanswered |= !Replies.isOk(reply) && !saysDamaged(reply);
           sources.add(sources.remove());
           pull(gap, tries - 1, Replies.isOk(reply) ? cut : reply.getMessage(), onBytes);
         });
+  }
+
+  /** Whether a member has answered that its own copy is damaged there. */
+  static boolean saysDamaged(Reply reply) {
+    return Replies.code(reply) == ErrorCode.CORRUPT || Replies.code(reply) == ErrorCode.IO_ERROR;
   }
 
   private void ask(String address, PullObject.Builder pull, BiConsumer<Reply, byte[]> onAnswer) {
@@ -180,6 +198,7 @@ final class FileRestore {
   /** Takes the copy, unless the object or the configuration has changed meanwhile. */
   private void take() {
     onObject(
+        Range.NONE,
         object -> {
           boolean same =
               object.isDamaged()
@@ -193,10 +212,11 @@ final class FileRestore {
         this::end);
   }
 
-  private <T> void onObject(ObjectTask.Step<T> step, Consumer<T> next) {
+  private <T> void onObject(Range reads, ObjectTask.Step<T> step, Consumer<T> next) {
     ObjectTask.run(
         context,
         key,
+        reads,
         step,
         (result, code) -> {
           if (result == null) {
@@ -238,7 +258,7 @@ final class FileRestore {
       target.close();
     }
     if (taken || !context.onIo(this::discard)) {
-      then.accept(taken);
+      then.accept(taken ? Result.REPAIRED : failure);
     }
   }
 
@@ -249,6 +269,6 @@ final class FileRestore {
     } catch (IOException e) {
       context.toControl(() -> note(IoReason.withFile(e)));
     }
-    context.toControl(() -> then.accept(false));
+    context.toControl(() -> then.accept(failure));
   }
 }

@@ -2,6 +2,8 @@ package io.lockstep.storage.server.repair;
 
 import io.lockstep.storage.heal.HealTurns;
 import io.lockstep.storage.server.disk.DaemonContext;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -14,6 +16,7 @@ public final class HealPacer {
 
   private final DaemonContext context;
   private final HealTurns turns;
+  private final Set<Long> busyKin = new HashSet<>();
   private boolean scheduled;
 
   public HealPacer(DaemonContext context) {
@@ -23,6 +26,11 @@ public final class HealPacer {
 
   HealTurns.Share join() {
     return turns.join();
+  }
+
+  /** For the healers, so that they repair an image and its clones one after another. */
+  Set<Long> busyKin() {
+    return busyKin;
   }
 
   void runDue() {

@@ -57,6 +57,7 @@ public final class HealRunner implements RepairSteps.Machine {
   private final HealTurns.Share share;
   private final RepairSteps steps;
   private final long beganNs;
+  private final long copiedBefore;
 
   /** The highest offset that any try has reached in each unfinished object. */
   private final Map<Long, Long> reached = new HashMap<>();
@@ -81,11 +82,14 @@ public final class HealRunner implements RepairSteps.Machine {
     this.pacer = pacer;
     this.share = pacer.join();
     this.beganNs = context.nowNs();
+    this.copiedBefore = replica.healedBytes.sum();
     this.healer =
         new Healer(
             view.config().readers().stream().map(Member::id).toList(),
             compared,
-            this::hasSecondLevel);
+            this::hasSecondLevel,
+            share::waveSize,
+            pacer.busyKin());
     Repair first = new Repair(Repair.Kind.HEAL, 1, view.epoch(), Token.NONE);
     // Addresses may change within an epoch, so they are looked up for each call.
     this.steps =
@@ -94,6 +98,10 @@ public final class HealRunner implements RepairSteps.Machine {
 
   private boolean hasSecondLevel() {
     return context.data().level() >= FeatureLevel.SECOND;
+  }
+
+  private boolean hasFifthLevel() {
+    return context.data().level() >= FeatureLevel.FIFTH;
   }
 
   public long epoch() {
@@ -108,6 +116,10 @@ public final class HealRunner implements RepairSteps.Machine {
     return healer.objectsFound();
   }
 
+  public long copiedBytes() {
+    return replica.healedBytes.sum() - copiedBefore;
+  }
+
   public long ageMs() {
     return TimeUnit.NANOSECONDS.toMillis(context.nowNs() - beganNs);
   }
@@ -119,6 +131,7 @@ public final class HealRunner implements RepairSteps.Machine {
         view.epoch(),
         view.config().readers().stream().map(Member::id).toList());
     replica.healClaims.endAll();
+    replica.heal.onStarted(healer, view.epoch());
     run(healer.onStart());
   }
 
@@ -126,6 +139,7 @@ public final class HealRunner implements RepairSteps.Machine {
   public void stop() {
     stopped = true;
     share.leave();
+    healer.onStopped();
   }
 
   private void run(List<HealEffect> effects) {
@@ -153,6 +167,11 @@ public final class HealRunner implements RepairSteps.Machine {
         inTurn(compare.task(), effect);
       } else if (effect instanceof HealEffect.Copy copy) {
         inTurn(copy.task(), effect);
+      } else if (effect instanceof HealEffect.Borrow borrow) {
+        onReached(borrow.inode(), borrow.firstBlock() * Limits.BLOCK_BYTES);
+        steps.borrow(
+            borrow,
+            (code, equal) -> ifRunning(() -> run(healer.onBorrowed(borrow.task(), code, equal))));
       } else {
         if (effect instanceof HealEffect.StatSource stat) {
           replica.healClaims.claim(stat.inode());
@@ -203,12 +222,18 @@ public final class HealRunner implements RepairSteps.Machine {
     }
   }
 
+  private boolean needsHighest(int member) {
+    return hasFifthLevel() && healer.lacksHighest(member);
+  }
+
   private void listSource(HealEffect.ListSource effect) {
     Request.Builder request = Request.newBuilder();
+    boolean tellsHighest = needsHighest(effect.member());
     if (effect.all()) {
       request.setListObjects(
           ListObjects.newBuilder()
               .setSet(replica.set)
+              .setTellsHighest(tellsHighest)
               .setCursor(effect.cursor())
               .setEntriesMax(PAGE_ENTRIES));
     } else {
@@ -217,6 +242,7 @@ public final class HealRunner implements RepairSteps.Machine {
               .setSet(replica.set)
               .setEpoch(view.epoch())
               .setForMember(view.member())
+              .setTellsHighest(tellsHighest)
               .setCursor(effect.cursor())
               .setEntriesMax(PAGE_ENTRIES));
     }
@@ -248,6 +274,9 @@ public final class HealRunner implements RepairSteps.Machine {
       configs.onEpochHeard(replica.set, reply.getConfig().getEpoch());
     }
     ListMarksReply page = reply.getListMarks();
+    if (page.hasHighest()) {
+      healer.onHighest(effect.member(), page.getHighest());
+    }
     boolean borrows = hasSecondLevel() && context.disks().get(0).healRules().borrowsFromRelatives();
     List<Found> found = new ArrayList<>();
     for (ObjectState object : page.getObjectsList()) {
@@ -258,7 +287,9 @@ public final class HealRunner implements RepairSteps.Machine {
               RepairSteps.dirty(object),
               object.getMissing(),
               RepairSteps.missedBy(object),
-              borrows ? object.getEldest() : 0));
+              borrows ? object.getEldest() : 0,
+              object.getSize(),
+              hasFifthLevel() ? object.getKin() : 0));
     }
     ErrorCode heard = code.isOk() && !reply.hasListMarks() ? ErrorCode.BAD_REQUEST : code;
     ifRunning(
@@ -275,11 +306,16 @@ public final class HealRunner implements RepairSteps.Machine {
   }
 
   private void listOwn(HealEffect.ListOwn effect) {
+    boolean tellsHighest = needsHighest(view.member());
     context.onIo(
         () -> {
           Listings.OwnPage page = new Listings.OwnPage(List.of(), true);
           ErrorCode code = ErrorCode.OK;
           try {
+            if (tellsHighest) {
+              long highest = context.db().highestInode(replica.set);
+              context.toControl(() -> healer.onHighest(view.member(), highest));
+            }
             page = listings.own(replica.set, effect.cursor(), effect.all());
           } catch (IOException e) {
             code = ErrorCode.IO_ERROR;

@@ -3,16 +3,25 @@ package io.lockstep.storage.server.repair;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.ObjectTask;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.server.disk.ScrubState.Result;
+import io.lockstep.storage.store.Doubts;
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.ScrubbedElders;
+import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.PullObject;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -50,8 +59,17 @@ final class ObjectScrub {
     void after(long offset, Runnable next);
   }
 
-  /** What a step found; the offset of the next step, or -1 at the end of the object. */
-  private record Found(Copy copy, List<Long> wrong, long next) {}
+  /**
+   * What a step found.
+   *
+   * @param read the parts that it has not left to elders
+   * @param next the offset of the next step, or -1 at the end of the object
+   */
+  private record Found(Copy copy, List<Range> read, List<Long> wrong, long next) {
+    Found(Copy copy) {
+      this(copy, List.of(), List.of(), -1);
+    }
+  }
 
   private enum Copy {
     /** Its blocks were compared, if it has any. */
@@ -72,6 +90,12 @@ final class ObjectScrub {
   private boolean restored;
   private boolean oneStep;
   private boolean failed;
+  private ScrubbedElders elders = ScrubbedElders.NONE;
+
+  // A step sets these on the disk agent.
+  private long stepBytes;
+  private boolean sound = true;
+  private boolean metUnsynced;
 
   /**
    * @param then called at the end; false = something is wrong and could not be repaired, or a scrub
@@ -86,9 +110,21 @@ final class ObjectScrub {
     this.then = then;
   }
 
-  /** Reads from this offset to the end. */
-  void start(long offset) {
+  /** Reads from this offset to the end, but for the blocks that were read for these elders. */
+  void start(long offset, ScrubbedElders read) {
+    elders = read;
+    sound = offset == 0;
     look(offset);
+  }
+
+  /** How much the last step has read. */
+  long stepBytes() {
+    return stepBytes;
+  }
+
+  /** Whether all blocks so far were compared and right, so that relatives need not read them. */
+  boolean isSound() {
+    return sound && !failed && !restored;
   }
 
   /** Handles only the step that begins with this block. */
@@ -98,47 +134,34 @@ final class ObjectScrub {
   }
 
   private void look(long offset) {
-    // A member that is being healed gets everything from the others anyway.
+    long first = offset / Limits.BLOCK_BYTES;
     if (replica.isLost() || replica.view().mode() != MemberMode.RW) {
-      then.accept(oneStep && !failed);
+      leave(first);
       return;
     }
-    ObjectTask.run(
+    Range step = new Range(offset, offset + STEP_BYTES);
+    ObjectTask.read(
         context,
         key,
-        object -> {
-          if (!object.marks().tombstone() && object.isLost()) {
-            return new Found(Copy.UNTRUSTED, List.of(), -1);
-          }
-          if (object.marks().tombstone() || !object.marks().present()) {
-            return new Found(Copy.READ, List.of(), -1);
-          }
-          object.refresh();
-          List<Long> blocks = object.isDamaged() ? List.of() : object.scrub(offset, STEP_BLOCKS);
-          // A lost layer shows only when it is read.
-          if (object.isDamaged()) {
-            return new Found(Copy.DAMAGED, List.of(), -1);
-          }
-          long end = offset + STEP_BYTES;
-          return new Found(
-              Copy.READ,
-              blocks,
-              !oneStep && end < object.sizeBytes() ? object.audit().nextToScrub(end) : -1);
-        },
+        object -> elders.unread(object, step),
+        (object, unread) -> compare(object, step, unread),
         (found, code) -> {
           if (found == null) {
             failed = true;
-            if (code == ErrorCode.IO_ERROR || code == ErrorCode.CORRUPT) {
-              replica.scrub.onRepaired(key, offset / Limits.BLOCK_BYTES, false);
-            }
             replica.scrub.onProblem("object " + key + " cannot be read: " + code);
-            then.accept(!failed);
+            next = -1;
+            if (code == ErrorCode.IO_ERROR || code == ErrorCode.CORRUPT) {
+              replica.scrub.onWrong(key, List.of(first));
+              new BlockRepair(first, /* writes= */ false).start();
+            } else {
+              then.accept(false);
+            }
           } else if (found.copy() == Copy.UNTRUSTED) {
-            then.accept(oneStep && !failed);
+            leave(first);
           } else if (found.copy() == Copy.DAMAGED) {
             restoreFile();
           } else {
-            replica.scrub.onWrong(key, found.wrong());
+            replica.scrub.onRead(key, found.read(), found.wrong());
             wrong.addAll(found.wrong());
             next = found.next();
             long skipped = Math.max(0, next - offset - STEP_BYTES);
@@ -146,6 +169,48 @@ final class ObjectScrub {
             repair();
           }
         });
+  }
+
+  /** Runs on the disk agent. */
+  private Found compare(StoredObject object, Range step, List<Range> unread)
+      throws IOException, Outcome {
+    if (!object.marks().tombstone() && object.isLost()) {
+      return new Found(Copy.UNTRUSTED);
+    }
+    sound &= !object.marks().healing() && new Doubts(object).within(step).isEmpty();
+    metUnsynced |= object.isUnsynced() && !object.marks().tombstone();
+    if (object.marks().tombstone() || !object.marks().present()) {
+      return new Found(Copy.READ, List.of(step), List.of(), -1);
+    }
+    object.refresh();
+    List<Long> blocks = new ArrayList<>();
+    stepBytes = 0;
+    for (Range part : unread) {
+      if (!object.isDamaged()) {
+        blocks.addAll(object.scrub(part.offset(), (int) (part.length() / Limits.BLOCK_BYTES)));
+        stepBytes += part.narrowedTo(0, object.sizeBytes()).length();
+      }
+    }
+    // A lost layer shows only when it is read.
+    if (object.isDamaged()) {
+      return new Found(Copy.DAMAGED);
+    }
+    boolean goesOn = !oneStep && step.end() < object.sizeBytes();
+    sound &= blocks.isEmpty();
+    long from = goesOn ? object.audit().nextToScrub(step.end()) : -1;
+    return new Found(Copy.READ, unread, blocks, from);
+  }
+
+  /**
+   * A heal or a settling comes first. It compares only marked regions, so it may miss the block.
+   */
+  private void leave(long block) {
+    sound = false;
+    if (oneStep) {
+      replica.scrub.onWrong(key, List.of(block));
+      replica.scrub.onTried(key, block, Result.POSTPONED);
+    }
+    then.accept(oneStep && !failed);
   }
 
   private void restoreFile() {
@@ -162,10 +227,10 @@ final class ObjectScrub {
             context,
             replica,
             key,
-            done -> {
+            result -> {
               replica.scrub.countRestores(-1);
-              replica.scrub.onRepaired(key, 0, done);
-              if (done) {
+              replica.scrub.onTried(key, 0, result);
+              if (result == Result.REPAIRED) {
                 look(0);
               } else {
                 failed = true;
@@ -179,7 +244,16 @@ final class ObjectScrub {
   private void repair() {
     Long block = wrong.poll();
     if (block != null) {
-      new BlockRepair(block).start();
+      new BlockRepair(block, /* writes= */ true).start();
+    } else if (next < 0 && metUnsynced && !oneStep) {
+      // Relatives go by the stored map, which must not be older than the one that was read.
+      ObjectTask.sync(
+          context,
+          key,
+          code -> {
+            sound &= code.isOk();
+            then.accept(!failed);
+          });
     } else if (next < 0) {
       then.accept(!failed);
     } else {
@@ -198,9 +272,18 @@ final class ObjectScrub {
   private final class BlockRepair {
     private final long block;
     private final ArrayDeque<Source> sources = new ArrayDeque<>();
+    private final boolean writes;
     private int rounds;
+    private long epoch;
 
-    BlockRepair(long block) {
+    /** What holds if this round repairs nothing. */
+    private Result failure = Result.LOST;
+
+    /**
+     * @param writes false only finds out whether the block is lost
+     */
+    BlockRepair(long block, boolean writes) {
+      this.writes = writes;
       this.block = block;
     }
 
@@ -210,6 +293,8 @@ final class ObjectScrub {
         replica.view().reachable().forEach(member -> sources.add(new Source(member, true)));
       }
       rounds++;
+      epoch = replica.view().epoch();
+      failure = Result.LOST;
       tryNext();
     }
 
@@ -221,7 +306,7 @@ final class ObjectScrub {
         context.control().schedule(PAUSE_NS, this::start);
       } else {
         failed = true;
-        replica.scrub.onRepaired(key, block, false);
+        replica.scrub.onTried(key, block, failure);
         repair();
       }
     }
@@ -244,23 +329,37 @@ final class ObjectScrub {
               (reply, payload) -> {
                 byte[] bytes = payload.toByteArray();
                 payload.release();
-                boolean usable =
-                    Replies.isOk(reply)
-                        && bytes.length <= Limits.BLOCK_BYTES
-                        && !(source.unchecked() && isSelfChecked(bytes));
-                context.toControl(() -> onPulled(usable, bytes));
+                context.toControl(() -> onPulled(source, reply, bytes));
               });
     }
 
-    private void onPulled(boolean usable, byte[] bytes) {
-      if (!usable) {
+    private void onPulled(Source source, Reply reply, byte[] bytes) {
+      if (!source.unchecked() && !FileRestore.saysDamaged(reply)) {
+        failure = Result.POSTPONED;
+      }
+      boolean usable =
+          Replies.isOk(reply)
+              && bytes.length <= Limits.BLOCK_BYTES
+              && !(source.unchecked() && isSelfChecked(bytes));
+      if (!usable || !writes) {
         tryNext();
         return;
       }
+      boolean settledThere = !source.unchecked() && !reply.getObjectState().getDirty();
       ObjectTask.run(
           context,
           key,
-          object -> object.audit().restoreBlock(block, ByteBuffer.wrap(bytes)),
+          object -> {
+            Replica.View view = replica.view();
+            if (settledThere
+                && object.marks().isSettled()
+                && view.isReader()
+                && view.epoch() == epoch) {
+              object.audit().learnIfUnreadable(block, ByteBuffer.wrap(bytes));
+              object.storeSums();
+            }
+            return object.audit().restoreBlock(block, ByteBuffer.wrap(bytes));
+          },
           (done, code) -> {
             if (done != null && done) {
               RareBranch.SCRUB_REPAIRS_BLOCK.reach();
@@ -269,7 +368,8 @@ final class ObjectScrub {
                   key,
                   synced -> {
                     failed |= !synced.isOk();
-                    replica.scrub.onRepaired(key, block, synced.isOk());
+                    replica.scrub.onTried(
+                        key, block, synced.isOk() ? Result.REPAIRED : Result.POSTPONED);
                     repair();
                   });
             } else {

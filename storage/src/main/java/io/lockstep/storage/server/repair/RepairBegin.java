@@ -12,9 +12,11 @@ import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.repair.Verdict;
 import io.lockstep.storage.server.disk.DiskAgent;
+import io.lockstep.storage.server.objects.CutBlocks;
 import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.RepairState;
 import io.lockstep.wire.Convert;
+import java.util.List;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +31,7 @@ final class RepairBegin extends RepairOperation {
   private final SourceState source;
 
   private final BiConsumer<ErrorCode, Regions> then;
+  private final CutBlocks cutBlocks;
   private Regions scope = Regions.ALL;
 
   /**
@@ -39,6 +42,7 @@ final class RepairBegin extends RepairOperation {
     this.begin = begin;
     this.source = begin.source();
     this.then = then;
+    this.cutBlocks = new CutBlocks(owner.replica(), this, bytes -> taken().leaves(bytes));
   }
 
   @Override
@@ -48,6 +52,13 @@ final class RepairBegin extends RepairOperation {
 
   @Override
   boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+    // A change of the length keeps a part of the last block that both copies have.
+    long common = Math.min(object().sizeBytes(), source.sizeBytes());
+    boolean resizes =
+        object().sizeBytes() != source.sizeBytes() && owner.repair().kind() != Repair.Kind.COPY;
+    if (cutBlocks.holds(agent, object(), resizes ? List.of(common) : List.of(), common)) {
+      return false;
+    }
     if (!object().exists() && source.sizeBytes() > 0) {
       agent.space().inodes().checkRoomForRepair();
     }
@@ -106,6 +117,10 @@ final class RepairBegin extends RepairOperation {
     long offsetMax = superseded || !rules.keepsPosition() ? 0 : object().sizeBytes();
     long offset = object().repair().resume(basis(), offsetMax - offsetMax % Limits.BLOCK_BYTES);
     Regions rest = scope.narrowedTo(Regions.of(offset, Long.MAX_VALUE));
+    if (owner.repair().kind() == Repair.Kind.SETTLE) {
+      cutBlocks.maybeMendAsLast(agent, object(), source.sizeBytes());
+    }
+    cutBlocks.mend(agent, object());
     // A later range of a copy keeps the checksums of the earlier ones.
     object().beginRepair(owner.repair(), begin.continues() ? Regions.NONE : distrusted(rest));
     if (shrinksLast(agent)) {

@@ -3,6 +3,7 @@ package io.lockstep.storage.server.repair;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.marks.Decision;
@@ -13,6 +14,7 @@ import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.ItemOperation;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.Doubts;
 import java.io.IOException;
 import java.util.function.Consumer;
 
@@ -41,6 +43,7 @@ final class RepairEnd {
         return false;
       }
       object().repair().setNotes(next.notes());
+      new Doubts(object()).resolve(Range.ALL);
       if (!next.marks().equals(object().marks())) {
         ItemOperation.settle(agent, owner.replica(), object(), next.marks(), batch);
       }

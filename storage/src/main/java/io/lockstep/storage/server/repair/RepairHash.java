@@ -1,6 +1,7 @@
 package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.repair.Repair;
@@ -26,6 +27,10 @@ final class RepairHash extends RepairOperation {
 
   @Override
   boolean onRepair(DiskAgent agent, DbBatch batch) throws Outcome {
+    if (awaitsBytes(
+        agent, object(), compare.offset(), (long) compare.blocks() * Limits.BLOCK_BYTES)) {
+      return false;
+    }
     // The copy equals its source before this range, but for a hole at its end, which it gets now.
     growTo(compare.offset());
     object().repair().advanceTo(compare.offset());

@@ -164,14 +164,17 @@ abstract class RepairOperation extends DiskOperation {
   }
 
   final void sync(DiskAgent agent, Runnable then) {
-    agent.sync(
-        object,
-        (code, message) -> {
-          if (code.isOk()) {
-            then.run();
-          } else {
-            onFailed(code, message);
-          }
-        });
+    agent.sync(object, listener(then));
+  }
+
+  /** Goes on after a sync, or fails this step. */
+  final DiskAgent.SyncListener listener(Runnable then) {
+    return (code, message) -> {
+      if (code.isOk()) {
+        then.run();
+      } else {
+        onFailed(code, message);
+      }
+    };
   }
 }

@@ -27,7 +27,6 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ClearPending;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.HashObjectReply;
-import io.lockstep.wire.message.ListSharedBlocks;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.PendingMark;
 import io.lockstep.wire.message.PullObject;
@@ -35,11 +34,13 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.StatObject;
 import io.lockstep.wire.message.SyncObjects;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -139,8 +140,6 @@ final class RepairSteps {
               done(discard.task())));
     } else if (effect instanceof HealEffect.Compare compare) {
       new Comparison(compare).start();
-    } else if (effect instanceof HealEffect.Borrow borrow) {
-      borrow(borrow);
     } else if (effect instanceof HealEffect.Copy copy) {
       copy(copy);
     } else if (effect instanceof HealEffect.SyncLocal sync) {
@@ -166,6 +165,18 @@ final class RepairSteps {
         (code, rest, whole) -> context.toControl(() -> then.onEnded(code, rest, whole));
     ObjectKey lender = new ObjectKey(sourceSet, source.inode(share.inode()));
     new BlockSharing(context, owner(share.task()), share, lender, onControl).start(mayShareWhole);
+  }
+
+  /** Shares blocks with relatives. {@code then} gets those that need no comparison. */
+  void borrow(HealEffect.Borrow effect, BiConsumer<ErrorCode, BitSet> then) {
+    Borrowing.Source asked =
+        (list, onReply) ->
+            ask(
+                effect.inode(),
+                effect.member(),
+                Request.newBuilder().setListSharedBlocks(list),
+                onReply);
+    new Borrowing(context, owner(effect.task()), effect, asked, then).start();
   }
 
   /** Declares a half repaired object whole, as it is. */
@@ -251,9 +262,11 @@ final class RepairSteps {
         reply -> {
           ObjectState state = reply.getObjectState();
           noteReserved(effect.inode(), state);
+          // Each member copies from itself, so the source must be settled first (P37).
+          boolean doubted = first.kind() == Repair.Kind.COPY && state.getDoubted();
           machine.onStat(
               effect.task(),
-              answered(reply, reply.hasObjectState()),
+              doubted ? ErrorCode.BUSY : answered(reply, reply.hasObjectState()),
               new SourceState(
                   state.getExists(),
                   state.getTombstone(),
@@ -303,24 +316,6 @@ final class RepairSteps {
   private static ErrorCode answered(Reply reply, boolean complete) {
     ErrorCode code = Replies.code(reply);
     return code.isOk() && !complete ? ErrorCode.BAD_REQUEST : code;
-  }
-
-  private void borrow(HealEffect.Borrow effect) {
-    ListSharedBlocks.Builder list =
-        ListSharedBlocks.newBuilder()
-            .setSet(sourceSet)
-            .setInode(effect.inode())
-            .setFirstBlock((int) effect.firstBlock())
-            .setBlocks(effect.blocks());
-    ask(
-        effect.inode(),
-        effect.member(),
-        Request.newBuilder().setListSharedBlocks(list),
-        reply -> {
-          Runnable then = () -> machine.onDone(effect.task(), Replies.code(reply));
-          new Borrowing(context, owner(effect.task()), effect, reply.getListSharedBlocks(), then)
-              .next();
-        });
   }
 
   private void copy(HealEffect.Copy effect) {

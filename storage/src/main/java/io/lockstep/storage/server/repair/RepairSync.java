@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.storage.heal.Wave;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DiskAgent;
@@ -54,7 +55,11 @@ final class RepairSync extends RepairOperation {
     }
     // Settling is repeated if another member fails. A heal is repeated for a new mark.
     object().repair().advanceTo(owner.repair().isHeal() ? 0 : Long.MAX_VALUE);
-    sync(agent, this::done);
+    if (owner.repair().isHeal() && object().sizeBytes() <= Wave.OBJECT_BYTES_MAX) {
+      agent.syncAmongMany(object(), listener(this::done));
+    } else {
+      sync(agent, this::done);
+    }
     return false;
   }
 

@@ -68,7 +68,7 @@ final class RepairWrite extends RepairOperation {
         urgent
             ? agent.space().tryTakeUrgently(got.length(), agent.nowNs())
             : agent.space().tryTake(got.length(), agent.nowNs());
-    if (!fits && !object().reservation().holds(List.of(got))) {
+    if (!fits && !object().reservation().needsNoSpace(List.of(got), agent.space())) {
       throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
     }
     for (Range range : agent.healRules().writable(taken(), got.offset(), got.end())) {

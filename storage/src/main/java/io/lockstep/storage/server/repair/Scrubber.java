@@ -1,6 +1,7 @@
 package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
@@ -12,6 +13,7 @@ import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.replicas.ConfigKeeper;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ScrubPosition;
+import io.lockstep.storage.store.ScrubbedElders;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
@@ -33,6 +35,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Scrubs the replicas of this daemon, one after another: each at a limited rate when it is due, and
  * at full speed when a user asks for it. A block that a read has found wrong is repaired at once.
+ *
+ * <p>Scrubs that a user or a move waits for go first, and a routine scrub pauses for them.
  *
  * <p>A scrub stores its position as it goes, and continues there after a restart or a heal. But
  * only memory knows which blocks are lost, so the scrub of a damaged replica begins anew.
@@ -85,6 +89,12 @@ public final class Scrubber {
 
   /** Whether the running scrub has left an object unread or wrong. */
   private boolean flawed;
+
+  /** Whether the running scrub is to pause after its step. */
+  private boolean yields;
+
+  private ScrubbedElders elders = ScrubbedElders.NONE;
+  private ObjectScrub reading;
 
   public Scrubber(DaemonContext context, Listings listings) {
     this.context = context;
@@ -171,21 +181,49 @@ public final class Scrubber {
     return reply.build();
   }
 
-  /** A scrub that has begun before the first request does not count, and ends first. */
+  /** A scrub that has begun before the first request does not count. */
   private void prove(Replica replica) {
     replica.proof.onAsked(replica.view().config(), context.nowNs());
     if (replica.proof.needsScrub(context.nowNs()) && !replica.scrub.row().getRunning()) {
       enqueue(replica, false);
     }
+    maybeYield(replica);
+  }
+
+  private boolean needsProof(Replica replica) {
+    return replica.proof.isWanted(replica.view().config(), context.nowNs())
+        && replica.proof.needsScrub(context.nowNs());
+  }
+
+  private boolean isAwaited(Job job) {
+    return job.byHand() || job.replica().scrub.row().getRebuilt() || needsProof(job.replica());
+  }
+
+  /** A routine scrub may take days. Its own replica may need a proof, which begins at the start. */
+  private void maybeYield(Replica asked) {
+    if (running == null || running.byHand() || running.replica().scrub.row().getRebuilt()) {
+      return;
+    }
+    if (asked == running.replica()) {
+      yields |= needsProof(asked) && provesFor != ScrubProof.members(asked.view().config());
+    } else if (!needsProof(running.replica())) {
+      yields |= waiting.stream().anyMatch(job -> job.replica() == asked && isAwaited(job));
+    }
   }
 
   /**
-   * Begins the scrubs that are due. Also without a schedule, a rebuilt replica is read back, and a
-   * damaged one is tried again at a new epoch.
+   * Tries postponed repairs again, and begins the scrubs that are due. Also without a schedule, a
+   * rebuilt replica is read back, and a damaged one is tried again at a new epoch.
    */
   public void tick() {
     long everyMs = TimeUnit.NANOSECONDS.toMillis(context.options().upkeep().scrubEveryNs());
     for (Replica replica : context.replicas().values()) {
+      if (isInStep(replica)) {
+        for (ScrubState.Block block : replica.scrub.postponed()) {
+          unrepaired.remove(new Wrong(block.object(), block.index()));
+          onCorrupt(block.object(), block.index());
+        }
+      }
       long agoMs = nowMs() - replica.scrub.finishedMs();
       ScrubRow row = replica.scrub.row();
       boolean due =
@@ -217,17 +255,21 @@ public final class Scrubber {
       waiting.add(new Job(replica, false));
     }
     replica.scrub.onQueued();
+    maybeYield(replica);
     runNext();
   }
 
   private void runNext() {
     if (running == null && !waiting.isEmpty()) {
-      running = waiting.poll();
+      running = waiting.stream().filter(this::isAwaited).findFirst().orElse(waiting.peek());
+      waiting.remove(running);
+      yields = false;
       Replica replica = running.replica();
       stored = position(replica);
       unstoredBytes = 0;
       flawed = false;
       provesFor = maybeBeginProof(replica);
+      elders = new ScrubbedElders(stored.inode());
       replica.scrub.onTrying(replica.view().epoch());
       replica.scrub.onBegun(stored);
       replica.scrub.onTotals(replica.objects.sum(), replica.bytes.sum());
@@ -328,7 +370,8 @@ public final class Scrubber {
       ObjectState object = rest.next();
       long from = object.getInode() == stored.inode() ? stored.offset() : 0;
       onReached(object.getInode(), from);
-      new ObjectScrub(
+      reading =
+          new ObjectScrub(
               context,
               replica,
               object.getInode(),
@@ -339,11 +382,15 @@ public final class Scrubber {
                   flawed = true;
                   maybeStoreDamage(replica);
                 }
-                long last = (object.getSize() - 1) % ObjectScrub.STEP_BYTES + 1;
-                replica.scrub.onBytes(last);
-                pause(Math.max(OBJECT_BYTES, last), () -> scrub(page, rest, object.getInode()));
-              })
-          .start(from);
+                if (!reading.isSound()) {
+                  elders = new ScrubbedElders(object.getInode() + 1);
+                }
+                replica.scrub.onBytes((object.getSize() - 1) % ObjectScrub.STEP_BYTES + 1);
+                pause(
+                    Math.max(OBJECT_BYTES, reading.stepBytes()),
+                    () -> scrub(page, rest, object.getInode()));
+              });
+      reading.start(from, elders);
     } else if (page.getEnd() || page.getObjectsCount() == 0) {
       end(true);
     } else {
@@ -354,14 +401,24 @@ public final class Scrubber {
   private void pace(long inode, long offset, Runnable next) {
     running.replica().scrub.onBytes(ObjectScrub.STEP_BYTES);
     onReached(inode, offset);
-    pause(ObjectScrub.STEP_BYTES, next);
+    pause(Math.max(Limits.BLOCK_BYTES, reading.stepBytes()), next);
   }
 
   private void pause(long bytes, Runnable next) {
     unstoredBytes += bytes;
     long perSecond = context.options().upkeep().scrubBytesPerSecond();
     long pauseNs = running.byHand() ? 0 : bytes * TimeUnit.SECONDS.toNanos(1) / perSecond;
-    context.control().schedule(pauseNs, next);
+    context.control().schedule(pauseNs, () -> goOn(next));
+  }
+
+  private void goOn(Runnable next) {
+    if (yields && !running.byHand()) {
+      waiting.addFirst(running);
+      running = null;
+      runNext();
+    } else {
+      next.run();
+    }
   }
 
   private void end(boolean complete) {

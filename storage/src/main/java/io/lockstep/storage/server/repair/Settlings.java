@@ -1,6 +1,7 @@
 package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.Agent;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.RequestOperation;
@@ -8,12 +9,14 @@ import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.CopyObjects;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SettleObject;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 public final class Settlings {
   /** Longer than the master waits for the reports of the other members. */
   private static final long KEEP_NS = TimeUnit.SECONDS.toNanos(10);
+
+  /** The memory for small copies: that of some full requests. */
+  private static final long HELD_BYTES_MAX = 32 << 20;
 
   /** The end of work for which no request was waiting. */
   private record Untold(SettleObject request, Reply reply) {}
@@ -100,6 +106,7 @@ public final class Settlings {
 
   private final ComparisonTurns turns = new ComparisonTurns();
   private long lastTask;
+  private long heldBytes;
 
   public Settlings(DaemonContext context) {
     this.context = context;
@@ -108,6 +115,11 @@ public final class Settlings {
   public void onRequest(RequestOperation.Call call, SettleObject request, long fromSet) {
     // Any other request for this object outdates the result.
     Untold ended = untold.remove(object(request));
+    if (request.getMayLeaveToHeal() && request.getFromInode() != 0 && fromSet == request.getSet()) {
+      new HealingCopy(context, call, request, (asked, copy) -> runner(asked, copy, fromSet).start())
+          .start();
+      return;
+    }
     if (request.getReportAfterMs() <= 0 || request.getFromInode() != 0) {
       runner(call, request, fromSet).start();
       return;
@@ -124,6 +136,22 @@ public final class Settlings {
       work.runner.start();
     }
     work.await(call.responder());
+  }
+
+  public void onRequest(RequestOperation.Call call, CopyObjects request) {
+    call.payload().release();
+    long bytes = SmallCopyRunner.heldBytes(request);
+    if (heldBytes + bytes > HELD_BYTES_MAX) {
+      call.responder().fail(ErrorCode.BUSY, "too many small objects are being copied");
+      return;
+    }
+    heldBytes += bytes;
+    Consumer<Reply> answer =
+        reply -> {
+          heldBytes -= bytes;
+          call.responder().reply(reply);
+        };
+    new SmallCopyRunner(context, call.replica(), request, ++lastTask, answer).start();
   }
 
   /** Otherwise the master's next request would begin the work anew, perhaps again and again. */

@@ -1,13 +1,16 @@
 package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.DamagedDatabase;
 import io.lockstep.storage.store.ObjectKey;
 import java.io.IOException;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -23,6 +26,8 @@ import java.util.function.Consumer;
 public final class Census {
   /** So many objects are counted before the daemon starts. */
   public static final int AT_ONCE_MAX = 10_000;
+
+  private static final long CONFIRMATION_NS = TimeUnit.MINUTES.toNanos(2);
 
   private final DaemonContext context;
   private Map<Long, Replica> replicas = Map.of();
@@ -90,7 +95,24 @@ public final class Census {
       }
     } catch (IOException | Outcome e) {
       String reason = "data directory " + context.data().root() + ": " + e.getMessage();
-      context.toControl(() -> onFatal.accept(new Outcome(ErrorCode.CORRUPT, reason)));
+      Runnable end = () -> onFatal.accept(new Outcome(ErrorCode.CORRUPT, reason));
+      if (e instanceof DamagedDatabase && context.data().level() >= FeatureLevel.FIFTH) {
+        // The counts stay too low. That is harmless only if the heartbeats report damage (P36).
+        context
+            .control()
+            .schedule(
+                CONFIRMATION_NS,
+                () -> {
+                  if (context.db().damage().isEmpty()) {
+                    end.run();
+                  }
+                });
+        if (counted == 0) {
+          context.toControl(serve);
+        }
+        return;
+      }
+      context.toControl(end);
     }
   }
 

@@ -33,19 +33,36 @@ public final class LayerSweeper {
   private static final long PAUSE_NS_MIN = TimeUnit.MILLISECONDS.toNanos(5);
   private static final long RETRY_NS = TimeUnit.MINUTES.toNanos(10);
 
+  private record Turn(Sweep sweep, boolean compacts) {}
+
   private final DaemonContext context;
 
   /** The families that have a sweep, and whether each needs another one after it. */
   private final Map<Family, Boolean> again = new HashMap<>();
 
   /** The first one has its turn. At most one for each family. */
-  private final ArrayDeque<Sweep> turns = new ArrayDeque<>();
+  private final ArrayDeque<Turn> turns = new ArrayDeque<>();
 
   /** The families that are swept again after a pause. */
   private final Set<Family> postponed = new HashSet<>();
 
+  /** The families whose next sweep is followed by a compaction, if it sees a need. */
+  private final Set<Family> regrouped = new HashSet<>();
+
+  private final Compactor compactor;
+
   public LayerSweeper(DaemonContext context) {
     this.context = context;
+    this.compactor = new Compactor(context);
+  }
+
+  /**
+   * Only snapshots and starts lead to a compaction. After each overwrite, it would move the hot
+   * blocks of a file again and again.
+   */
+  public void onRegrouped(Family family) {
+    regrouped.add(family);
+    onReleased(family);
   }
 
   public void onReleased(Family family) {
@@ -66,16 +83,16 @@ public final class LayerSweeper {
 
   private void begin(Family family) {
     again.put(family, false);
-    turns.add(LayerSweep.of(context.layers(), family));
+    turns.add(new Turn(LayerSweep.of(context.layers(), family), regrouped.remove(family)));
     if (turns.size() == 1) {
       maybeStep();
     }
   }
 
   private void maybeStep() {
-    Sweep sweep = turns.peek();
-    if (sweep != null) {
-      context.onIo(() -> step(sweep));
+    Turn turn = turns.peek();
+    if (turn != null) {
+      context.onIo(() -> step(turn.sweep));
     }
   }
 
@@ -110,7 +127,8 @@ public final class LayerSweeper {
   }
 
   private void onStepped(boolean ended) {
-    Sweep sweep = turns.remove();
+    Turn turn = turns.remove();
+    Sweep sweep = turn.sweep;
     Replica replica = context.replicas().get(sweep.family().set());
     if (ended && replica != null) {
       replica.spaceChanged.set(true);
@@ -119,8 +137,11 @@ public final class LayerSweeper {
       // Nothing tells this family when the other replica deletes its link.
       postpone(sweep.family());
     }
+    if (ended && turn.compacts && sweep.hasSeenScatter()) {
+      compactor.onScattered(sweep.family());
+    }
     if (!ended) {
-      turns.add(sweep);
+      turns.add(turn);
     } else if (again.remove(sweep.family())) {
       onReleased(sweep.family());
     }

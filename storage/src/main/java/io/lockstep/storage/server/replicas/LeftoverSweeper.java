@@ -111,7 +111,7 @@ public final class LeftoverSweeper {
   private void onLoaded(Replica replica, ReplicaWalk.Page page, long pauseNs) {
     try {
       if (!replica.isLost()) {
-        page.families().forEach(sweeper::onReleased);
+        page.families().forEach(sweeper::onRegrouped);
         putAside(replica, page);
       }
     } catch (IOException e) {

@@ -45,6 +45,7 @@ public final class Registration {
   private final ConfigKeeper configs;
   private final StampKeeper stamps;
   private final DiskLog diskLog;
+  private final FreshStart fresh;
   private final String address;
   private final Supplier<List<ReplicaRow>> rows;
   private final Runnable onRegistered;
@@ -86,6 +87,7 @@ public final class Registration {
     this.configs = configs;
     this.stamps = stamps;
     this.diskLog = new DiskLog(context);
+    this.fresh = new FreshStart(context);
     this.address = address;
     this.rows = rows;
     this.onRegistered = onRegistered;
@@ -153,6 +155,9 @@ public final class Registration {
     if (behind != null) {
       said.setBehind(behind);
     }
+    if (context.db().isUnopened()) {
+      said.setDamage(fresh.damage());
+    }
     master.ask(
         Request.newBuilder()
             .setRegisterDaemon(
@@ -184,7 +189,7 @@ public final class Registration {
     if (reply.getRegisterDaemon().hasRemembered()) {
       onRemembered(reply.getRegisterDaemon());
     }
-    if (!code.isOk()) {
+    if (!code.isOk() || context.db().isUnopened()) {
       onRefused(code, reply.getMessage());
       return;
     }
@@ -237,12 +242,21 @@ public final class Registration {
     whenOld.run();
     if (reply.hasPardon()) {
       try {
+        Outcome restart = context.db().isUnopened() ? fresh.putAside() : null;
         stamps.onPardon(reply);
         behind = null;
+        if (restart != null) {
+          end(restart);
+        }
       } catch (IOException | Outcome e) {
         LOG.warn("this old copy cannot begin anew: {}", e.getMessage());
       }
     }
+  }
+
+  private void end(Outcome cause) {
+    stopped = true;
+    onFatal.accept(cause);
   }
 
   /** On a full disk, the daemon goes on at its level, and tries again with each heartbeat. */
@@ -265,7 +279,11 @@ public final class Registration {
     // The user who starts a new daemon waits for it, and has to open a port.
     boolean hidden = context.data().cluster() == 0 && uncalled > HIDDEN_TRIES;
     boolean other = code == ErrorCode.WRONG_CLUSTER || code == ErrorCode.WRONG_VERSION;
-    if (other || wrongSecret || copied || hidden) {
+    if (other
+        || wrongSecret
+        || copied
+        || hidden
+        || (code == ErrorCode.CORRUPT && context.db().isUnopened())) {
       stopped = true;
       onFatal.accept(new Outcome(code, "the master refuses this daemon: " + message));
       return;
@@ -289,8 +307,8 @@ public final class Registration {
     String failure = storeFailure();
     if (failure != null) {
       // Nothing can be made durable any more. A new run can, and heals from the others.
-      stopped = true;
-      onFatal.accept(new Outcome(ErrorCode.IO_ERROR, failure));
+      boolean damaged = context.db().failure() != null && !fresh.damage().isEmpty();
+      end(damaged ? fresh.stepDown() : new Outcome(ErrorCode.IO_ERROR, failure));
       return;
     }
     context.control().schedule(context.options().heartbeatNs(), this::heartbeat);
@@ -308,7 +326,9 @@ public final class Registration {
                     .setInodes(context.space().inodes().available())
                     .setUsedBytes(context.space().usedBytes())
                     .setDirectory(context.data().root().toString())
-                    .setDiskError(context.counters().objects.takeDiskError())
+                    .setDiskError(diskError())
+                    .addAllFlushes(context.counters().flushes())
+                    .setDamaged(!fresh.damage().isEmpty())
                     .setZone(context.options().zone())
                     .setDiskClass(context.options().diskClass())
                     .setMedium(context.options().medium())
@@ -319,6 +339,12 @@ public final class Registration {
                     .addAllReplicas(rows.get()))
             .build(),
         this::onHeartbeatReply);
+  }
+
+  private String diskError() {
+    return context.db().damage().isEmpty()
+        ? context.counters().objects.takeDiskError()
+        : "its database is damaged: " + fresh.finding();
   }
 
   private @Nullable String storeFailure() {
@@ -343,6 +369,10 @@ public final class Registration {
       heartbeats.onRefused(Replies.code(reply), reply.getMessage());
     }
     if (!reply.hasDaemonHeartbeat()) {
+      return;
+    }
+    if (reply.getDaemonHeartbeat().getStepDown()) {
+      end(fresh.stepDown());
       return;
     }
     adoptLevel(reply.getDaemonHeartbeat().getLevel());

@@ -89,7 +89,7 @@ public final class SpaceGauge {
       return ended;
     } catch (IOException | Outcome e) {
       LOG.debug("set {} cannot be measured: {}", Long.toHexString(replica.set), e.toString());
-      replica.allocatedBytes.set(0);
+      replica.allocatedBytes.set(-1);
       return true;
     }
   }

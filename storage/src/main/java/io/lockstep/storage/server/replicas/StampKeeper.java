@@ -7,6 +7,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
+import io.lockstep.storage.store.DamagedDatabase;
 import io.lockstep.storage.store.StampFile;
 import io.lockstep.wire.message.DaemonMemory;
 import io.lockstep.wire.message.DirectoryAge;
@@ -16,6 +17,7 @@ import io.lockstep.wire.message.ReplicaHistory;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.StoredStamp;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -48,9 +50,17 @@ public final class StampKeeper {
   }
 
   /** Called before the agents run. */
-  public void open() throws IOException {
+  public void open() throws IOException, Outcome {
     stored = file.read();
     heard = stored.getLog();
+    // The record of a replica is removed only after its directory.
+    if (!context.db().isUnopened()
+        && context.db().records().isEmpty()
+        && stored.getInStepMap().keySet().stream()
+            .map(context.directories()::directory)
+            .anyMatch(Files::exists)) {
+      throw new DamagedDatabase(context.data().database() + " is empty, though there are replicas");
+    }
   }
 
   /** The newest state of the log that this daemon knows. Any thread may ask. */
@@ -58,7 +68,11 @@ public final class StampKeeper {
     return heard;
   }
 
+  /** Without its database, a directory is older than all that the log can remember (P36). */
   DirectoryAge age() {
+    if (context.db().isUnopened()) {
+      return DirectoryAge.getDefaultInstance();
+    }
     return DirectoryAge.newBuilder()
         .setStamp(stored.getLog().getNumber())
         .setIncarnation(context.data().incarnation())
@@ -96,7 +110,10 @@ public final class StampKeeper {
   void onPardon(RegisterDaemonReply reply) throws IOException, Outcome {
     context.data().raiseLevel(reply.getLevel());
     context.data().raiseIncarnationAbove(reply.getRemembered().getIncarnation());
-    StoredStamp next = stored.toBuilder().setLog(reply.getPardon()).build();
+    StoredStamp next =
+        (context.db().isUnopened() ? StoredStamp.newBuilder() : stored.toBuilder())
+            .setLog(reply.getPardon())
+            .build();
     file.write(next);
     stored = next;
     heard = next.getLog();

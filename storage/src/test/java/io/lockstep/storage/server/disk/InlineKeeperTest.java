@@ -55,6 +55,7 @@ class InlineKeeperTest {
   private final ManualAgent agent = new ManualAgent();
   private long freeBytes = 1 << 30;
   private long lastInode;
+  private boolean copies;
   private StorageDirectory data;
   private ReplicaDb db;
   private ReplicaDirectory directories;
@@ -117,7 +118,11 @@ class InlineKeeperTest {
           ((Decision.Admit) MarkRules.DEFAULT.onWrite(object.marks(), write, true)).marks());
       batch.putMarks(object.key(), object.marks(), true);
       db.commit(batch);
-      keeper.onCommitted(birth);
+      if (copies) {
+        keeper.onCopyCommitted(birth);
+      } else {
+        keeper.onCommitted(birth);
+      }
       return true;
     }
   }
@@ -205,6 +210,19 @@ class InlineKeeperTest {
     agent.pass(LIMITS.lifeNs() / 2);
     assertFile(object, bytes(SIZE));
     assertThat(object.modifiedNs()).isEqualTo(changedNs);
+  }
+
+  @Test
+  void onlyACopyJoinsTheStepOfAnOlderObject() throws Exception {
+    born(1);
+    agent.pass(LIMITS.lifeNs() / 2);
+    copies = true;
+    StoredObject copy = born(1);
+    copies = false;
+    StoredObject saved = born(1);
+    agent.pass(LIMITS.lifeNs() * 3 / 4);
+    assertFile(copy, bytes(1));
+    assertRow(saved, bytes(1));
   }
 
   @Test

@@ -4,13 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ScrubPosition;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ScrubStateTest {
   @Test
   void damagedFileStaysNamedUntilTheNextScrubHasEnded() {
     ScrubState state = new ScrubState(1);
-    state.onRepaired(new ObjectKey(1, 7), 0, false);
+    state.onWrong(new ObjectKey(1, 7), List.of(0L));
+    state.onTried(new ObjectKey(1, 7), 0, ScrubState.Result.LOST);
 
     state.onBegun(new ScrubPosition(0, 0, 0, 0));
     assertThat(state.row().getLostInode()).isEqualTo(7);

@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli.doctor;
 
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.fs.vfs.SlowOperations;
@@ -229,7 +230,10 @@ public final class Diagnosis {
         .filter(replica -> replica.getScrub().getLostBlocks() > 0);
   }
 
-  /** One finding for each volume with {@link #damaged} replicas. It names one of the files. */
+  /**
+   * One finding for each volume with {@link #damaged} replicas. It names one of the files. And one
+   * for each daemon whose repairs wait.
+   */
   public static List<Finding> damage(
       ClusterStatusReply status, LongFunction<String> file, String cluster) {
     List<Finding> found = new ArrayList<>();
@@ -239,21 +243,43 @@ public final class Diagnosis {
           .filter(replica -> sets.contains(replica.getSet()))
           .map(replica -> replica.getScrub().getLostInode())
           .findFirst()
-          .map(inode -> damage(file.apply(inode), volume.getName() + cluster))
+          .map(inode -> damage(file.apply(inode), volume.getName() + cluster, isAllInStep(volume)))
           .ifPresent(found::add);
+    }
+    for (DaemonRow daemon : status.getDaemonsList()) {
+      long blocks =
+          daemon.getReplicasList().stream()
+              .mapToLong(row -> row.getScrub().getPostponedBlocks())
+              .sum();
+      if (daemon.getAlive() && blocks > 0) {
+        found.add(
+            new Finding(
+                daemon.getName(),
+                "has damaged blocks that are not repaired yet: " + blocks,
+                "the other replicas have not delivered them yet, or its disk has not taken them",
+                "wait a minute, since the daemon tries again; if they stay, read its log, and replace its disk"));
+      }
     }
     return found;
   }
 
-  private static Finding damage(String file, String arguments) {
+  private static boolean isAllInStep(VolumeRow volume) {
+    return volume.getSetsList().stream()
+        .flatMap(set -> set.getMembersList().stream())
+        .allMatch(member -> member.getMode() == MemberMode.RW.number());
+  }
+
+  private static Finding damage(String file, String arguments, boolean allInStep) {
     return new Finding(
         file,
         "is damaged, and a part of it cannot be read",
         "a disk has changed its bytes, and no replica in step had the right ones",
-        "with all replicas in step: lockstep scrub "
-            + arguments
-            + "; if that does not help, copy what can be read, delete the file or write it anew,"
-            + " delete the snapshots that keep it, and scrub again");
+        !allInStep
+            ? "keep the file, and bring all replicas in step: one of them may have the right bytes"
+            : "with all replicas in step: lockstep scrub "
+                + arguments
+                + "; if that does not help, copy what can be read, delete the file or write it anew,"
+                + " delete the snapshots that keep it, and scrub again");
   }
 
   /** Replicas that are missing, or have to leave their daemon, and cannot be rebuilt. */

@@ -167,6 +167,7 @@ public final class Examination {
   private void examineCluster(
       AdminConnection connection, ClusterStatusReply status, ClusterViews.StatusView view)
       throws UserError, Outcome, IOException {
+    StateFindings.of(connection, view.masters()).forEach(this::add);
     List<Finding> ill = new ArrayList<>(ClusterViews.ill(view));
     ill.addAll(MasterViews.lowSpace(view.masters()));
     ill.addAll(StallFindings.of(status, files(connection, StallFindings.inodes(status))));

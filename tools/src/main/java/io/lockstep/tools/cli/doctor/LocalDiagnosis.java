@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli.doctor;
 
 import io.lockstep.core.Shell;
+import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.views.ClusterViews;
@@ -280,6 +281,14 @@ public final class LocalDiagnosis {
       }
     }
     return found;
+  }
+
+  public static Finding killed(KilledMount mount) {
+    return new Finding(
+        "the mount on " + mount.directory(),
+        "was killed, and programs that use it hang",
+        "its process " + mount.pid() + " waits in the kernel, and has no helper left to end that",
+        "lockstep umount --force " + Shell.quote(mount.directory()));
   }
 
   /** Mounts with {@code -o handover} that would not outlive their process. */

@@ -6,6 +6,7 @@ import io.lockstep.tools.cli.views.MasterViews;
 import io.lockstep.tools.cli.views.MasterViews.MasterView;
 import io.lockstep.tools.cli.views.Remedies;
 import io.lockstep.tools.records.ProcessState;
+import io.lockstep.wire.message.DownReason;
 import java.util.List;
 import java.util.Optional;
 
@@ -29,7 +30,8 @@ final class MasterLoss {
   static Optional<Finding> ofMajority(List<MasterView> masters) {
     List<MasterView> voters = masters.stream().filter(MasterView::votes).toList();
     List<String> silent = silent(voters);
-    if (silent.isEmpty() || 2 * silent.size() < voters.size()) {
+    long away = silent.size() + voters.stream().filter(MasterLoss::mends).count();
+    if (silent.isEmpty() || 2 * away < voters.size()) {
       return Optional.empty();
     }
     Finding finding =
@@ -58,11 +60,18 @@ final class MasterLoss {
 
   private static List<String> silent(List<MasterView> masters) {
     return masters.stream()
-        .filter(master -> !runs(master))
+        .filter(master -> !runs(master) && !mends(master))
         .map(MasterView::master)
         .filter(Remedies::isMachine)
         .sorted()
         .toList();
+  }
+
+  /** It has no vote meanwhile, but its machine is there, and it has a finding of its own. */
+  private static boolean mends(MasterView master) {
+    return !runs(master)
+        && master.down() != null
+        && master.down().kind() == DownReason.Kind.MENDING;
   }
 
   private static boolean runs(MasterView master) {

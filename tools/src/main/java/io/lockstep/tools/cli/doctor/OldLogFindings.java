@@ -28,7 +28,7 @@ final class OldLogFindings {
                     MasterViews.named(self.getSelf()),
                     "waits for a master with a newer log",
                     self.getOldLog(),
-                    "start the other masters first"))
+                    "start the other masters first; if they run, mend the network between them and this one"))
         .toList();
   }
 }

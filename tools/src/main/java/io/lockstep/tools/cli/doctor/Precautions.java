@@ -7,13 +7,16 @@ import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.events.EventSource;
 import io.lockstep.wire.message.ListEvents;
+import io.lockstep.wire.message.ListMoves;
 import io.lockstep.wire.message.ListSnapshots;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.UnfitRebuild;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /** What is no fault today, but would make a later one costly. Internal. Immutable. */
@@ -40,6 +43,7 @@ public final class Precautions {
         .filter(row -> 2 * row.getMinReplicas() <= row.getReplicas())
         .forEach(row -> found.add(fewReplicas(row, cluster)));
     try {
+      unfitRebuild(forecastLosses(connection)).ifPresent(found::add);
       List<String> bare = withoutCopy(connection, used);
       if (!bare.isEmpty()) {
         found.add(
@@ -63,6 +67,33 @@ public final class Precautions {
       // The findings say why, or the cluster keeps no history yet.
     }
     return found;
+  }
+
+  private static List<UnfitRebuild> forecastLosses(AdminConnection connection) throws Outcome {
+    ListMoves.Builder forecast = ListMoves.newBuilder().setForecastsLosses(true);
+    return connection
+        .ask(Request.newBuilder().setListMoves(forecast).build(), ClusterOptions.ASK_NS)
+        .getListMoves()
+        .getUnfitList();
+  }
+
+  /** One finding for all such disks, of which the first is the worst. */
+  static Optional<Finding> unfitRebuild(List<UnfitRebuild> disks) {
+    if (disks.isEmpty()) {
+      return Optional.empty();
+    }
+    UnfitRebuild worst = disks.get(0);
+    String replicas = Words.bytes(worst.getBytes()) + " of the replicas of " + worst.getName();
+    return Optional.of(
+        new Finding(
+            "a rebuild of " + Words.some(disks.stream().map(UnfitRebuild::getName).toList()),
+            "would not fit",
+            worst.getNeedsLargerDisk()
+                ? "a new disk of the same size would have no room for " + replicas
+                : "no other disk has room for " + replicas,
+            worst.getNeedsLargerDisk()
+                ? "keep a larger disk ready, or delete files, snapshots or clones"
+                : "add a disk (lockstep storage add DIR), or delete files, snapshots or clones"));
   }
 
   private static Finding fewReplicas(VolumeRow volume, String cluster) {

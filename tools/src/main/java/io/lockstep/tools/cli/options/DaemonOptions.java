@@ -60,6 +60,14 @@ public final class DaemonOptions {
               + " (default: not served)")
   private String metrics;
 
+  @Option(
+      names = "--db-cache",
+      paramLabel = "SIZE",
+      description =
+          "memory for the cache of the daemon's database, outside Java's heap (default: 32MiB for"
+              + " a master, 16MiB for a storage daemon)")
+  private String dbCache;
+
   @Mixin private ProcessOptions process;
 
   public boolean stopWithStdin() {
@@ -74,6 +82,7 @@ public final class DaemonOptions {
         .override("address", address)
         .override("port", port)
         .override("metrics", metrics)
+        .override("db-cache", dbCache)
         .override("secret-file", secretFile)
         .override("ready-file", process.readyFile())
         .override("log-file", process.logFile());

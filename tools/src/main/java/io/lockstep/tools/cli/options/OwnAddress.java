@@ -3,7 +3,9 @@ package io.lockstep.tools.cli.options;
 import io.lockstep.tools.UserError;
 import java.io.IOException;
 import java.net.DatagramSocket;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
 import java.util.List;
 
 /** Finds the address of this machine that another one sees. Immutable. */
@@ -20,14 +22,25 @@ public final class OwnAddress {
     for (String server : servers) {
       int colon = server.lastIndexOf(':');
       String host = server.substring(0, colon).replaceAll("[\\[\\]]", "");
-      try (DatagramSocket socket = new DatagramSocket()) {
-        socket.connect(new InetSocketAddress(host, Integer.parseInt(server.substring(colon + 1))));
-        return socket.getLocalAddress().getHostAddress().replaceAll("%.*", "");
-      } catch (IOException | RuntimeException e) {
-        // No route to this one.
+      for (InetAddress address : addresses(host)) {
+        try (DatagramSocket socket = new DatagramSocket()) {
+          socket.connect(
+              new InetSocketAddress(address, Integer.parseInt(server.substring(colon + 1))));
+          return socket.getLocalAddress().getHostAddress().replaceAll("%.*", "");
+        } catch (IOException | RuntimeException e) {
+          // No route to this one.
+        }
       }
     }
     throw UserError.failed(
         "this machine has no route to %s; give its address with --listen", servers);
+  }
+
+  private static List<InetAddress> addresses(String host) {
+    try {
+      return List.of(InetAddress.getAllByName(host));
+    } catch (UnknownHostException e) {
+      return List.of();
+    }
   }
 }

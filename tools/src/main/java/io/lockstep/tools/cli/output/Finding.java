@@ -23,7 +23,7 @@ public record Finding(String about, String state, String why, String next) {
           case NOT_ANSWERING ->
               next.contains("kill -CONT")
                   ? "it was suspended, by Ctrl-Z or kill -STOP"
-                  : "it hangs, is very busy, was suspended, or the network between fails";
+                  : "it hangs, is very busy, was suspended, or the network between fails, perhaps only for large packets";
           case STOPPED -> "it was stopped on request, or never started";
           case DEAD -> "its process has ended by itself, was stopped, or was killed";
           case NOT_MOUNTED -> "somebody has unmounted its directory";

@@ -26,7 +26,7 @@ public final class NextStep {
 
   /** For a full disk. */
   public static final String FULL =
-      "delete files in the volume, add a disk, or make that disk larger";
+      "delete files in the volume and the snapshots that keep them, add a disk, or make that disk larger";
 
   private static final String GENERAL =
       "to start a process again, repeat the command that started it; its log says why it ended";

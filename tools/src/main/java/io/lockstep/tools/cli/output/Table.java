@@ -9,9 +9,13 @@ import java.util.List;
  * caller.
  */
 public final class Table {
+  private static final int PART_ROWS = 1_000;
+
   private final List<List<String>> rows = new ArrayList<>();
+  private final int[] widths;
 
   public Table(String... head) {
+    widths = new int[head.length];
     rows.add(List.of(head));
   }
 
@@ -28,9 +32,16 @@ public final class Table {
     return rows.size() == 1;
   }
 
+  /** Prints and forgets the lines so far, if they are many. Later lines may need wider columns. */
+  void maybePrintPart(PrintWriter out) {
+    if (rows.size() > PART_ROWS) {
+      print(out);
+      rows.clear();
+    }
+  }
+
   public void print(PrintWriter out) {
-    int columns = rows.get(0).size();
-    int[] widths = new int[columns];
+    int columns = widths.length;
     for (List<String> row : rows) {
       for (int i = 0; i < columns; i++) {
         widths[i] = Math.max(widths[i], row.get(i).length());

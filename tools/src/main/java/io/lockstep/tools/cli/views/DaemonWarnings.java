@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli.views;
 
+import io.lockstep.metadata.growth.SlowDisks;
 import io.lockstep.metadata.history.Thresholds;
 import io.lockstep.tools.cli.output.Age;
 import io.lockstep.tools.cli.output.Finding;
@@ -11,7 +12,7 @@ import java.util.List;
 
 /**
  * What is wrong with storage daemons that run: addresses at which the master cannot call them,
- * clocks that differ, and disks that fail or fill up. Immutable.
+ * clocks that differ, and disks that fail, crawl or fill up. Immutable.
  */
 public final class DaemonWarnings {
   /** A daemon with less room refuses most writes. */
@@ -40,7 +41,7 @@ public final class DaemonWarnings {
                 name,
                 "is heard, but the master cannot call it at " + row.getAddress(),
                 row.getUnreachable(),
-                "open that port for the other machines, or start the daemon with an address that they reach"));
+                "open that port for the other machines, or start the daemon with an address that they reach; if the port is open, the link may lose large packets: compare the MTU of both machines and their switch ports"));
       }
       if (!row.getAlive()) {
         continue;
@@ -80,6 +81,15 @@ public final class DaemonWarnings {
                     + Words.bytes(row.getCapacityBytes())
                     + " are left on its disk",
                 remedies(row, status).forFullDaemon()));
+      }
+      if (row.hasSlow()) {
+        found.add(
+            new Finding(
+                disk(name),
+                "is slow",
+                SlowDisks.inWords(row.getSlow())
+                    + "; while it is in step, each fsync of its files waits for it",
+                new SlowDiskAdvice(status, row).next(name, remedies(row, status))));
       }
     }
     return found;

@@ -43,7 +43,9 @@ public final class DownFindings {
   }
 
   private static String state(ProcessState state, DownView down) {
-    if (down.kind() == DownReason.Kind.DISK_HANGS || down.kind() == DownReason.Kind.OLD_COPY) {
+    if (down.kind() == DownReason.Kind.MENDING
+        || down.kind() == DownReason.Kind.DISK_HANGS
+        || down.kind() == DownReason.Kind.OLD_COPY) {
       return "is out of service";
     }
 

@@ -33,6 +33,14 @@ public final class HealViews {
   private static final Set<String> BEHIND = Set.of("healing", "waiting", "out of step");
   private static final long FIRST_EPOCH = 1;
 
+  /** A heal needs about as long for each file as for so many bytes. */
+  private static final double BYTES_PER_FILE = 256 << 10;
+
+  /** Until a heal has done this share of its work, or has run so long, its pace says nothing. */
+  private static final double EARLY_SHARE = 0.05;
+
+  private static final long EARLY_MS = 60_000;
+
   private HealViews() {}
 
   /**
@@ -40,7 +48,7 @@ public final class HealViews {
    *
    * @param state clean, healing, waiting (to be healed), verifying (after a rebuild), damaged,
    *     lost, full, closed, out of step, away, or moving (beside a set that is complete)
-   * @param healLeftMs at the pace of the files so far; 0 = unknown
+   * @param healLeftMs at the pace of the files and bytes so far; 0 = unknown
    * @param settleLeftBytes still to be compared after an unclean end
    * @param stalled whether a step keeps failing; the note says why
    */
@@ -126,7 +134,7 @@ public final class HealViews {
         done,
         done + left,
         replica.getHealBytes(),
-        done == 0 || blocked ? 0 : replica.getHealMs() * left / done,
+        blocked ? 0 : leftMs(status, set, replica, left),
         replica.getSettleLeftBytes(),
         stall.isEmpty() ? note(replica) : stall,
         !stall.isEmpty());
@@ -186,6 +194,34 @@ public final class HealViews {
       }
     }
     return left;
+  }
+
+  private static long leftMs(
+      ClusterStatusReply status, SetConfigMessage set, ReplicaRow healing, long filesLeft) {
+    long files = healing.getHealDone();
+    long bytes = healing.getHealCopiedBytes();
+    // The marks of a member that was away do not tell how much it has missed of each file.
+    double bytesLeft =
+        healing.getScrub().getRebuilt() || files == 0 ? 0 : (double) bytes * filesLeft / files;
+    for (MemberMessage member : set.getMembersList()) {
+      if (Words.mode(member).equals("RW") && healing.hasHealCopiedBytes()) {
+        bytesLeft =
+            Math.max(
+                bytesLeft, (double) lackingBytes(healing, replica(daemon(status, member), set)));
+      }
+    }
+    double done = bytes + BYTES_PER_FILE * files;
+    double left = bytesLeft + BYTES_PER_FILE * filesLeft;
+    boolean tooEarly = done < EARLY_SHARE * left && healing.getHealMs() < EARLY_MS;
+    return done == 0 || tooEarly ? 0 : Math.round(healing.getHealMs() * left / done);
+  }
+
+  /** Holes and shared blocks are not copied, so the room counts if the source has measured it. */
+  private static long lackingBytes(ReplicaRow healing, ReplicaRow source) {
+    boolean measured = source.getAllocatedBytes() > 0;
+    long present = measured ? healing.getAllocatedBytes() : healing.getBytes();
+    return (measured ? source.getAllocatedBytes() : source.getBytes())
+        - Math.max(present, healing.getHealCopiedBytes());
   }
 
   /** The state in words. A killed member counts as alive until the master notices its silence. */

@@ -79,10 +79,12 @@ public final class MasterViews {
           down(row, now));
     }
 
-    /** A master that answers has been started again, unless it waits for its disk. */
+    /** A master that answers has been started again, unless it waits for its disk or its repair. */
     private static @Nullable DownView down(MasterRow row, MasterState now) {
       DownReason reason = row.getHealth().getDown();
-      return now.state() == ProcessState.RUNNING && reason.getKind() != DownReason.Kind.DISK_HANGS
+      return now.state() == ProcessState.RUNNING
+              && reason.getKind() != DownReason.Kind.DISK_HANGS
+              && reason.getKind() != DownReason.Kind.MENDING
           ? null
           : DownView.of(reason);
     }

@@ -12,18 +12,16 @@ public final class QuotaViews {
 
   private QuotaViews() {}
 
-  /** The size of the volume, and its limit if it has one. */
+  /** The size of the volume's live files, and its limit if it has one. */
   public static String bytes(VolumeRow row) {
     long limit = row.getOptions().getQuotaBytes();
-    return limit == 0
-        ? Words.bytes(row.getBytes())
-        : Words.bytes(row.getChargedBytes()) + " of " + Words.bytes(limit);
+    return Words.bytes(row.getChargedBytes()) + (limit == 0 ? "" : " of " + Words.bytes(limit));
   }
 
   /** The same for the number of files. */
   public static String files(VolumeRow row) {
     long limit = row.getOptions().getFilesMax();
-    return limit == 0 ? Long.toString(row.getInodes()) : row.getChargedFiles() + " of " + limit;
+    return row.getChargedFiles() + (limit == 0 ? "" : " of " + limit);
   }
 
   /**

@@ -104,6 +104,10 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory, Str
    * @param needing the volumes whose last good copy the daemon may have
    */
   public String forDaemon(String name, DownView down, List<String> needing) {
+    if (down.kind() == DownReason.Kind.DAMAGED && down.directory().isEmpty()) {
+      // The leader has given this reason, for a daemon that runs and waits.
+      return "keep this disk; it is rebuilt as soon as the daemons with the other replicas are back, or the volume is deleted";
+    }
     if (down.kind() == DownReason.Kind.OLD_COPY) {
       return "start the daemons with the other replicas, or give this one its current directory back; if all that is lost: "
           + command("volume accept-old " + (needing.size() == 1 ? needing.get(0) : "VOLUME"));
@@ -155,6 +159,8 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory, Str
               "look at dmesg; when the disk works again: "
                   + start()
                   + (machine.isEmpty() ? "; if it is lost, see docs/failures.md" : joinAnew(down));
+          case MENDING ->
+              "it repairs itself while the other masters run; if one is down: " + start();
           case DAMAGED ->
               command("master repair --data " + Shell.quote(down.directory()))
                   + "; then: "
@@ -182,7 +188,8 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory, Str
   String forFullDaemon() {
     return isByHand()
         ? NextStep.FULL
-        : "delete files in the volume, make that disk larger, or mount another one at DIR; then "
+        : "delete files in the volume and the snapshots that keep them, make that disk larger,"
+            + " or mount another one at DIR; then "
             + addDisk();
   }
 
@@ -195,6 +202,20 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory, Str
             + storageAdd("DIR")
             + "; then: "
             + command("storage drain " + Shell.quote(name));
+  }
+
+  /**
+   * @param hasRoom whether other disks can take its replicas
+   */
+  String forSlowDaemon(String name, boolean hasRoom) {
+    String newDisk =
+        isByHand()
+            ? "start another storage daemon on a new disk"
+            : "mount a new disk at DIR, then: " + storageAdd("DIR");
+    return where()
+        + "look at dmesg and smartctl; to move its replicas away"
+        + (hasRoom ? ": " : ", " + newDisk + "; then: ")
+        + command("storage drain " + Shell.quote(name));
   }
 
   private String addDisk() {

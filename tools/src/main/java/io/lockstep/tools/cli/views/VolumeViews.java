@@ -17,6 +17,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** Volumes, as JSON and in words that stay short with thousands of replica sets. Immutable. */
 public final class VolumeViews {
@@ -52,6 +53,8 @@ public final class VolumeViews {
       long maxFiles,
       long chargedBytes,
       long chargedFiles,
+      long liveFiles,
+      @Nullable Long takenBytes,
       boolean acl,
       String owner,
       long segmentBytes,
@@ -72,6 +75,8 @@ public final class VolumeViews {
           row.getOptions().getFilesMax(),
           row.getChargedBytes(),
           row.getChargedFiles(),
+          row.getChargedFiles(),
+          row.hasTakenBytes() ? row.getTakenBytes() : null,
           row.getOptions().getAcl(),
           row.getOptions().getOwner(),
           Layouts.segmentBytes(row.getOptions()),
@@ -156,10 +161,17 @@ public final class VolumeViews {
     return set.getMembersList().stream().map(Words::mode).filter("RW"::equals).count();
   }
 
+  /** The room that one replica takes, with all snapshots. */
+  public static String taken(VolumeRow row) {
+    return row.hasTakenBytes() ? Words.bytes(row.getTakenBytes()) : "-";
+  }
+
   public static Table table(List<VolumeRow> rows, WideOption wide) {
     Table table =
         wide.table(
-            List.of("VOLUME", "STATE", "REPLICAS", "FILES", "SIZE", "SETS"), "CREATED", "ID");
+            List.of("VOLUME", "STATE", "REPLICAS", "FILES", "SIZE", "TAKEN", "SETS"),
+            "CREATED",
+            "ID");
     for (VolumeRow row : rows) {
       table.row(
           wide.cells(
@@ -169,6 +181,7 @@ public final class VolumeViews {
                   replicas(row),
                   QuotaViews.files(row),
                   QuotaViews.bytes(row),
+                  taken(row),
                   sets(row)),
               Words.time(row.getCreatedMs()),
               row.getVolume()));

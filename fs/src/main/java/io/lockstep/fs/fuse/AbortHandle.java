@@ -1,0 +1,53 @@
+package io.lockstep.fs.fuse;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
+import jnr.constants.platform.OpenFlags;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Two descriptors that a mount holds, so that others can find and free it as a {@link KilledMount}.
+ * One is the abort file of its connection. The other is a <i>label</i>: a memfd that contains the
+ * mount point, and has the first descriptor's number in its name. Immutable.
+ */
+final class AbortHandle implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(AbortHandle.class);
+  private static final LibC C = LibC.load();
+  private static final String NAME = "lockstep-abort-1:";
+  private static final int O_CLOEXEC = 0x80000;
+  private static final int MFD_CLOEXEC = 1;
+
+  /** How {@code /proc} shows a label. */
+  static final Pattern LABEL = Pattern.compile("/memfd:" + NAME + "([0-9]+) \\(deleted\\)");
+
+  // Negative if this user cannot reach the abort file.
+  private final int abort;
+  private final int label;
+
+  /**
+   * @param ours whether the number still stands for this mount's connection
+   */
+  AbortHandle(long connection, Path mountPoint, BooleanSupplier ours) {
+    String file = FuseControl.abortFile(connection).toString();
+    abort = C.open(file, OpenFlags.O_WRONLY.intValue() | O_CLOEXEC);
+    label = abort >= 0 && ours.getAsBoolean() ? C.memfd_create(NAME + abort, MFD_CLOEXEC) : -1;
+    if (label >= 0) {
+      try {
+        Files.writeString(Path.of("/proc/self/fd/" + label), mountPoint.toString());
+      } catch (IOException e) {
+        LOG.warn("if this mount is killed, commands may not find it: {}", e.toString());
+      }
+    }
+  }
+
+  /** Closes the label first, so that it never names another file. To be called once. */
+  @Override
+  public void close() {
+    C.close(label);
+    C.close(abort);
+  }
+}

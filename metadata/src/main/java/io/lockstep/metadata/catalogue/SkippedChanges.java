@@ -1,0 +1,102 @@
+package io.lockstep.metadata.catalogue;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.ApplyChangesReply;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.SessionRecord;
+import java.util.HashSet;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which late changes of an heir are skipped, from feature level 5 on (P32):
+ *
+ * <ul>
+ *   <li>the removal of a name that another mount has seen, and of the directories above it;
+ *   <li>a creation that needs such a name, and each change of or in that dropped inode;
+ *   <li>each removal after a dropped creation, which may have been the copy of the removed file.
+ * </ul>
+ *
+ * Confined to the execution of one batch.
+ */
+final class SkippedChanges {
+  private final Namespace namespace;
+  private final KvTransaction state;
+  private final long session;
+  private final Set<Long> dropped;
+  private final ApplyChangesReply.Builder reply;
+
+  SkippedChanges(
+      Namespace namespace,
+      KvTransaction state,
+      SessionRecord heir,
+      ApplyChangesReply.Builder reply) {
+    this.namespace = namespace;
+    this.state = state;
+    this.session = heir.getSession();
+    this.dropped = new HashSet<>(heir.getDroppedList());
+    this.reply = reply;
+  }
+
+  boolean trySkip(int index, ApplyChanges.Change change) {
+    boolean skips =
+        switch (change.getBodyCase()) {
+          case REMOVE_ENTRY -> tryKeep(change.getRemoveEntry());
+          case CREATE_INODE -> tryDrop(change.getCreateInode(), change.getInode());
+          case SET_ATTRIBUTES -> dropped.contains(change.getSetAttributes().getInode());
+          case GIVE_BACK, CAUGHT_UP, BODY_NOT_SET -> false;
+        };
+    if (skips) {
+      reply.addSkipped(index);
+    }
+    return skips;
+  }
+
+  private boolean tryKeep(RemoveEntry removal) {
+    long parent = removal.getParent();
+    Attributes entry = heldEntry(parent, removal.getName());
+    if (entry == null) {
+      return dropped.contains(parent);
+    }
+    boolean stays =
+        SeenNames.isNoted(state, parent, entry.getInode())
+            || SeenNames.hasAny(state, entry.getInode())
+            || !dropped.isEmpty();
+    if (stays) {
+      // This keeps the parent, too.
+      SeenNames.note(state, parent, entry.getInode());
+    }
+    return stays;
+  }
+
+  private boolean tryDrop(CreateInode create, long inode) {
+    Attributes entry = heldEntry(create.getParent(), create.getName());
+    Delegations.Account account = Delegations.account(state, session);
+    if (!account.hasReserved(inode) || (entry == null && !dropped.contains(create.getParent()))) {
+      return false;
+    }
+    if (entry != null) {
+      reply.addNotReplaced(entry.getInode());
+    }
+    // An heir gets no new numbers, which bounds the list.
+    Delegations.put(state, session, account.withInodes(inode + 1, account.endInode()));
+    Catalogue.put(
+        state, new Catalogue(state).session(session).toBuilder().addDropped(inode).build());
+    dropped.add(inode);
+    return true;
+  }
+
+  /** Null also if the delegation has ended, so that the change is refused as usual. */
+  private @Nullable Attributes heldEntry(long directory, ByteString name) {
+    Delegation held = Delegations.of(state, directory);
+    return held != null && held.getSession() == session
+        ? namespace.entry(state, directory, name)
+        : null;
+  }
+}

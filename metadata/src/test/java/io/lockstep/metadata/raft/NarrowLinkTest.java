@@ -1,0 +1,21 @@
+package io.lockstep.metadata.raft;
+
+import io.lockstep.core.FeatureLevel;
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+/** Real masters, one of which receives only small packets (P8). */
+class NarrowLinkTest {
+  @Test
+  void idleLeaderThatGetsNoLargeFramesIsReplaced() throws IOException {
+    try (RealMasters masters = new RealMasters(1000)) {
+      masters.found(FeatureLevel.HIGHEST, "m2", "m3");
+      masters.narrow = masters.leader();
+      RealMasters.eventually(
+          "another master leads", () -> !masters.leader().equals(masters.narrow));
+      masters.write(2);
+      masters.narrow = "";
+      masters.awaitEqual();
+    }
+  }
+}

@@ -1,0 +1,156 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.patch.Patch;
+import io.lockstep.simulation.cluster.BadBlocksTest.Harm;
+import java.io.IOException;
+import java.io.Serializable;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Tests that the scenes of {@link BadBlocksTest} catch planted bugs (I16). */
+@Tag("long")
+class BadBlockMutantsTest {
+  private interface Scene extends Serializable {
+    void play(BadBlocksTest test) throws IOException;
+  }
+
+  @Test
+  void agentWaitsForTheSector() {
+    assertThat(
+            caught(
+                "server.disk.DiskOperation",
+                "prefetch == null",
+                "true",
+                test -> test.scrubMendsOffTheAgent(0)))
+        .contains("no agent has waited");
+  }
+
+  @Test
+  void lastBlockIsWrittenInPart() {
+    assertThat(
+            caught(
+                "store.SparingFile",
+                "bad.all().contains(bytes.end() / BLOCK)",
+                "false",
+                test -> test.scrubMendsOffTheAgent(BadBlocksTest.LAST)))
+        .contains("no agent has waited");
+  }
+
+  @Test
+  void writeMeetsTheLastBlockOnTheAgent() {
+    caught(
+        "server.objects.CutBlocks",
+        "object.sizeBytes() % BLOCK != 0",
+        "false",
+        BadBlocksTest::writeOverAllOfTheLastBlockMendsIt);
+  }
+
+  @Test
+  void freedBlockIsNotFlushed() {
+    assertThat(
+            caught(
+                "store.SparingFile",
+                "head.force(false);",
+                "head.size();",
+                BadBlocksTest::powerCutAfterAPassingErrorKeepsTheLastBlock))
+        .contains("the synced byte");
+  }
+
+  @Test
+  void objectGoesOnWithAFreedBlock() {
+    assertThat(
+            caught(
+                "store.SparingFile",
+                "StoreFailure.code(e) == ErrorCode.NO_SPACE",
+                "false",
+                BadBlocksTest::lastBlockIsNotLeftAHoleOnFullDisks))
+        .contains("the synced byte");
+  }
+
+  @Test
+  void layerStaysBad() {
+    assertThat(
+            caught(
+                "store.SparingFile",
+                "!bad.all().contains(block)",
+                "true",
+                BadBlocksTest::sectorOfALayerIsMendedOnceForAllWhoShareIt))
+        .contains("2L", "4L");
+  }
+
+  @Test
+  void changeDoesNotMendItsBlock() {
+    assertThat(
+            caught(
+                "server.objects.ChangeOperation",
+                "cutBlocks.mend(agent, object);",
+                "",
+                test -> test.changesThatKeepAPartOfTheBlockMendIt(Harm.FLIPPED)))
+        .contains("dropped out");
+  }
+
+  @Test
+  void blockOfAnotherMemberUndoesAWrite() {
+    assertThat(
+            caught(
+                "server.objects.CutBlocks",
+                "!replaceable.test(bytes(block))",
+                "false",
+                BadBlocksTest::writeOnItsWayToTheOthersIsNotUndone))
+        .contains("first wrong byte");
+  }
+
+  @Test
+  void partialWriteGivesAFlippedBlockAChecksum() {
+    assertThat(
+            caught(
+                "store.BlockChecks",
+                "checkSum(block, readSum(open, block));",
+                "",
+                BadBlocksTest::writeOnItsWayToTheOthersIsNotUndone))
+        .contains("first wrong byte");
+  }
+
+  @Test
+  void waitingChangeIsOvertaken() {
+    assertThat(
+            caught(
+                "server.objects.ChangeOperation",
+                "agent.changeOrder().keepTurn(key, this);",
+                "",
+                BadBlocksTest::changeThatWaitsForItsBlockIsNotOvertaken))
+        .contains("the later write");
+  }
+
+  @Test
+  void healCutsABadBlock() {
+    caught(
+        "server.repair.RepairBegin",
+        "cutBlocks.mend(agent, object());",
+        "",
+        test -> test.healMendsItsTargetAndItsSource(0, -50));
+  }
+
+  @Test
+  void silenceCountsAsLoss() {
+    assertThat(
+            caught(
+                "server.repair.ObjectScrub",
+                "failure = Result.POSTPONED;",
+                "",
+                BadBlocksTest::blockIsNotLostWhileTheOthersAreSilent))
+        .contains("lost blocks");
+  }
+
+  private static String caught(String type, String piece, String replacement, Scene scene) {
+    return Patch.of("io.lockstep.storage." + type, piece, replacement)
+        .assertCaughtBy(
+            () -> {
+              try (BadBlocksTest test = new BadBlocksTest()) {
+                scene.play(test);
+              }
+            });
+  }
+}

@@ -1,0 +1,72 @@
+package io.lockstep.simulation.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.core.patch.Patch;
+import io.lockstep.storage.store.BufferPool;
+import io.lockstep.storage.store.GrowingLayer;
+import io.lockstep.storage.store.InlineLimits;
+import io.lockstep.storage.store.LayerSweep;
+import io.lockstep.storage.store.Relocation;
+import java.io.IOException;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Moves blocks beside writes, loans, sweeps, full disks and crashes (I12). {@code -Dlayers.seeds=N}
+ * runs N times as many seeds.
+ */
+@Timeout(1_800)
+class RelocationFuzzTest {
+  private static final int SEEDS = 300 * Integer.getInteger("layers.seeds", 1);
+  private static final int MUTANT_SEEDS_MAX = 20_000;
+
+  /** Returns the number of relocations. */
+  private static int run(int seeds) {
+    BufferPool buffers = new BufferPool();
+    SimLayerRules rules = new SimLayerRules(0, InlineLimits.NO_ROOM, /* compactsEagerly= */ true);
+    int relocations = 0;
+    for (long seed = 1; seed <= seeds; seed++) {
+      try {
+        LayerCase run = new LayerCase(seed, rules, buffers).withRelocations();
+        run.run(seed * 7 % 600);
+        relocations += run.relocations();
+      } catch (IOException | Outcome | AssertionError e) {
+        throw new AssertionError("seed " + seed + ": " + e, e);
+      }
+    }
+    return relocations;
+  }
+
+  @Test
+  void noByteChangesAndAllRoomReturns() {
+    assertThat(run(SEEDS)).isGreaterThan(SEEDS);
+  }
+
+  static Stream<Patch> mutants() {
+    return Stream.of(
+        Patch.of(LayerSweep.class, "spared |= frozen.remove(layers.growing());", ""),
+        Patch.of(GrowingLayer.class, "file.sync(false);", ""),
+        Patch.of(
+            GrowingLayer.class,
+            "DurableFiles.sync(Files.createFile(path()).getParent());",
+            "Files.createFile(path());"),
+        Patch.of(Relocation.class, "withHead ? group.all : group.frozen", "group.all"),
+        Patch.of(Relocation.class, "&& object.backing().changes() == changes", ""),
+        Patch.of(Relocation.class, "layers.db().sync();", ""),
+        Patch.of(Relocation.class, "if (object.isUnsynced()) {", "if (false) {"),
+        Patch.of("io.lockstep.storage.store.BlockMap", "&& layers[i] == from[i]", ""));
+  }
+
+  @ParameterizedTest
+  @MethodSource("mutants")
+  void mutantIsCaught(Patch mutant) {
+    String caught = mutant.assertCaughtBy(() -> run(MUTANT_SEEDS_MAX));
+    System.out.println(mutant + " is caught by " + caught);
+    assertThat(caught).startsWith("seed ");
+  }
+}

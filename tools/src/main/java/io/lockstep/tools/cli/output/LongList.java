@@ -1,0 +1,76 @@
+package io.lockstep.tools.cli.output;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SequenceWriter;
+import com.fasterxml.jackson.databind.SerializationFeature;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Prints a list that may not fit into memory, part by part, as one table or one JSON array. If the
+ * command fails before {@link #end}, the array stays open, so no program takes it for complete.
+ * Confined to its command.
+ *
+ * @param <T> one row, as JSON shows it
+ */
+public final class LongList<T> {
+  private final PrintWriter out;
+  private final Table table;
+  private final Function<T, Object[]> cells;
+  private final @Nullable SequenceWriter json;
+
+  /**
+   * @param table with its head line only
+   */
+  public LongList(OutputOptions output, Table table, Function<T, Object[]> cells) {
+    this.out = output.out();
+    this.table = table;
+    this.cells = cells;
+    this.json = output.isJson() ? beginArray(out) : null;
+  }
+
+  private static SequenceWriter beginArray(PrintWriter out) {
+    try {
+      return new ObjectMapper()
+          .enable(SerializationFeature.INDENT_OUTPUT)
+          .disable(SerializationFeature.FLUSH_AFTER_WRITE_VALUE)
+          .disable(JsonGenerator.Feature.AUTO_CLOSE_TARGET)
+          .writer()
+          .writeValuesAsArray(out);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  public void add(List<T> rows) {
+    if (json == null) {
+      rows.forEach(row -> table.row(cells.apply(row)));
+      table.maybePrintPart(out);
+      return;
+    }
+    try {
+      json.writeAll(rows);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  public void end() {
+    if (json == null) {
+      table.print(out);
+      return;
+    }
+    try {
+      json.close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    out.println();
+    out.flush();
+  }
+}

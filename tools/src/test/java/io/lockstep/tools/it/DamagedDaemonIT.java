@@ -1,0 +1,71 @@
+package io.lockstep.tools.it;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.DurableFiles;
+import io.lockstep.core.Injury;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A real daemon comes back from damage though nothing restarts its process (P36). */
+@Tag("long")
+@Timeout(400)
+class DamagedDaemonIT {
+  private static final String VICTIM = TestCluster.storage(1);
+
+  /** Beside these, a directory has only what {@code EveryDaemonByteTest} injures, too. */
+  private static final List<String> OF_THE_PROCESS = List.of("name", "port");
+
+  @Test
+  void smallFilesAndATableAreDamagedInTurn() throws Exception {
+    try (TestCluster cluster = TestCluster.start("damaged-daemon", 3)) {
+      cluster.createVolume("v", 3);
+      Path file = cluster.mount("writer", "v").resolve("file");
+      Path data = cluster.directory().data(VICTIM);
+      Files.writeString(file, "kept", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+      cluster.eventually("a stamp", 20, () -> Files.exists(data.resolve("stamp")));
+      cluster.stop(VICTIM);
+      assertThat(DurableFiles.list(data).stream().map(each -> each.getFileName().toString()))
+          .filteredOn(name -> !OF_THE_PROCESS.contains(name))
+          .isSubsetOf(
+              "db",
+              "identity",
+              "incarnation",
+              "lock",
+              "masters",
+              "quarantine",
+              "replicas",
+              "stamp",
+              "stopped");
+
+      for (String name : List.of("name", "port", "masters", "incarnation", "stamp", "stopped")) {
+        Files.write(data.resolve(name), new byte[] {'2', -1, 0});
+      }
+      cluster.startStorage(1);
+      awaitHealed(cluster, "old copy");
+
+      Path table =
+          Injury.files(data).stream()
+              .filter(each -> each.toString().endsWith(".sst"))
+              .findAny()
+              .orElseThrow();
+      new Injury(table, Injury.Kind.FLIPPED, 10).apply(data);
+      cluster.ask("scrub", "v");
+      Files.writeString(file, " and more", StandardOpenOption.APPEND, StandardOpenOption.SYNC);
+      awaitHealed(cluster, "go to quarantine");
+      assertThat(cluster.ask("storage", "quarantine").out()).contains("/db: ", "/replicas: ");
+      assertThat(file).hasContent("kept and more");
+    }
+  }
+
+  private static void awaitHealed(TestCluster cluster, String event) throws Exception {
+    cluster.eventually(event, 90, () -> cluster.ask("events").out().contains(event));
+    cluster.eventually("clean replicas", 90, cluster::isClean);
+    assertThat(cluster.ask("volume", "check", "v").exitCode()).isZero();
+  }
+}
