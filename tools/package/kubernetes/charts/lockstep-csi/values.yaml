@@ -20,6 +20,7 @@ storageClass:
   # replicas, minReplicas, handover, groupAcl, diskClass
   parameters:
     replicas: 3
+  # With [names=behind], small files are faster, but a crash with unsent changes ends the mount.
   mountOptions: []
 
 # Its node gets the token that deletes volumes.

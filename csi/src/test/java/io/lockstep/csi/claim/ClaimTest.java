@@ -53,7 +53,7 @@ class ClaimTest {
         "mount {fs_type: 'ext4'} | leave it out",
         "mount {mount_flags: 'vers=4'} access_mode {mode: 5} | unknown mount option",
         "mount {mount_flags: 'x-a\\0b'} access_mode {mode: 5} | control character",
-        "mount {mount_flags: 'names=behind'} access_mode {mode: 5} | handover needs",
+        "mount {mount_flags: 'names=behind,sync'} access_mode {mode: 5} | sync needs",
         "mount {volume_mount_group: '1,o::rwx'} access_mode {mode: 5} | number of a group"
       })
   void wrongCapabilityIsExplained(String capability, String words) {
@@ -65,6 +65,12 @@ class ClaimTest {
     assertThat(ClassParameters.of(Map.of()).context(List.of())).containsOnlyKeys("handover");
     assertThat(ClassParameters.of(Map.of("groupAcl", "yes")).context(List.of()))
         .containsEntry("groupAcl", "true");
+  }
+
+  @Test
+  void classMayChooseToWriteBehindWithHandover() throws Exception {
+    assertThat(access("mount {mount_flags: 'names=behind'} access_mode {mode: 5}").options())
+        .contains("handover", "names=behind");
   }
 
   @Test

@@ -624,6 +624,18 @@ public final class ChangeQueue {
     return !inodes.isEmpty();
   }
 
+  /** Internal. Whether all changes and closed files are sent or lost. Hurries nothing. */
+  public boolean isDrained() {
+    CompletableFuture<Boolean> changes;
+    lock.lock();
+    try {
+      changes = last;
+    } finally {
+      lock.unlock();
+    }
+    return changes.isDone() && closed.allSent().isDone();
+  }
+
   /** Whether unmounting now leaves an unreported loss, unsent changes, or unsent closed files. */
   public boolean leavesLoss() {
     return losses.isAnyUnheard() || hasUnsent();

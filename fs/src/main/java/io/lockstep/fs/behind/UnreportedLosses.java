@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
@@ -81,6 +82,34 @@ public final class UnreportedLosses {
         unreported.remove(inode);
       }
       return found;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Internal. The inodes that have a loss to report on this occasion, the oldest first. */
+  public List<Long> dueAt(Occasion occasion) {
+    lock.lock();
+    try {
+      return unreported.keySet().stream()
+          .filter(inode -> unreported.get(inode).contains(occasion))
+          .toList();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Internal. Takes over a result of {@link #dueAt} from an earlier process (P17). */
+  public void inherit(long inode, Occasion occasion) {
+    lock.lock();
+    try {
+      Set<Occasion> due = unreported.computeIfAbsent(inode, same -> EnumSet.noneOf(Occasion.class));
+      due.add(occasion);
+      if (due.equals(EnumSet.allOf(Occasion.class))) {
+        // No program has heard of it, so a sync of the mount and its end report it, too.
+        unheard.add(inode);
+        count++;
+      }
     } finally {
       lock.unlock();
     }

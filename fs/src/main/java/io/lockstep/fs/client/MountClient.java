@@ -8,6 +8,7 @@ import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.calls.Waiting;
 import io.lockstep.fs.handover.Handover;
+import io.lockstep.fs.handover.ShortcutNotes;
 import io.lockstep.fs.locks.FileLocks;
 import io.lockstep.fs.vfs.Contents;
 import io.lockstep.fs.vfs.Names;
@@ -138,12 +139,31 @@ public final class MountClient {
     handover = kept;
     buildVfs(kept.options(options));
     kept.restore(vfs, locks, session.client(), files::hasUnsentWrites);
+    limitShortcuts(kept.shortcuts());
     session.serve(new Parts());
     if (vfs.options().process() > 1) {
       // Programs wait until the inherited locks are reported, which follows a renewal.
       session.client().renewNow();
     }
     return vfs;
+  }
+
+  /** The same without handles, locks and requests to take over, as in the simulator. */
+  public Vfs serve(VfsOptions options, ShortcutNotes notes) {
+    buildVfs(options);
+    limitShortcuts(notes);
+    session.serve(new Parts());
+    return vfs;
+  }
+
+  private void limitShortcuts(ShortcutNotes notes) {
+    notes.serve(session::level, queue, this::holdsAny);
+    names.allow(notes);
+    locks.allow(notes);
+  }
+
+  private boolean holdsAny() {
+    return (queue != null && !queue.isDrained()) || locks.hasDelegations() || files.holdsTimes();
   }
 
   private void buildVfs(VfsOptions options) {

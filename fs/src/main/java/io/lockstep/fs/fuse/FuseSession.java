@@ -109,6 +109,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
             options.keepSeconds(),
             () -> MountTable.mayHaveMountsBelow(options.mountPoint()),
             this::isKnown);
+    vfs.loans().watchThreads(this::exists);
     this.programs =
         new WaitingPrograms(
             vfs.clock(),

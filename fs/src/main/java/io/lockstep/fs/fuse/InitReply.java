@@ -105,20 +105,19 @@ final class InitReply {
   private InitReply(FuseLibrary fuse, Pointer channel, FuseRequest request, Vfs vfs) {
     this.fuse = fuse;
     this.channel = channel;
-    // Below that level, a successor may be of a release that knows neither of these (P17).
-    boolean mapsOwners = !vfs.options().hasHandover() || vfs.level() >= FeatureLevel.THIRD;
-    this.flags = request.offeredFlags() & (wanted(vfs.options()) | (mapsOwners ? SETXATTR_EXT : 0));
-    int wanted2 = DIRECT_IO_ALLOW_MMAP | HAS_SYNCFS | (mapsOwners ? ALLOW_IDMAP : 0);
+    // Below that level, a successor may be of a release that knows none of these (P17).
+    boolean knowsAll = !vfs.options().hasHandover() || vfs.level() >= FeatureLevel.THIRD;
+    this.flags = request.offeredFlags() & wanted(vfs.options(), knowsAll);
+    int wanted2 = DIRECT_IO_ALLOW_MMAP | HAS_SYNCFS | (knowsAll ? ALLOW_IDMAP : 0);
     this.flags2 = (flags & INIT_EXT) == 0 ? 0 : request.offeredFlags2() & wanted2;
     this.minor = Math.min(request.offeredMinor(), MINOR);
   }
 
-  private static int wanted(VfsOptions options) {
+  private static int wanted(VfsOptions options, boolean knowsAll) {
     int listings = DO_READDIRPLUS | (options.isSnapshot() ? 0 : READDIRPLUS_AUTO);
-    // A successor may be of a release that does not know READDIRPLUS (P17).
     return WANTED
         | (options.acls() ? POSIX_ACL_AND_DONT_MASK : 0)
-        | (options.hasHandover() ? 0 : listings);
+        | (knowsAll ? listings | SETXATTR_EXT : 0);
   }
 
   /** Such a kernel also writes dirty pages back before a read or write bypasses them. */

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +30,8 @@ import org.slf4j.LoggerFactory;
  * take the same steps:
  *
  * <ol>
- *   <li>{@link #first}, or {@link #inherit}, which returns when the predecessor has ended.
+ *   <li>{@link #first}, or {@link #inherit}, which returns when the predecessor and its loans have
+ *       ended.
  *   <li>Open a session with {@link #naming}. It replaces that of the predecessor.
  *   <li>Make a vfs with {@link #options}, and {@link #restore} handles and locks in it.
  *   <li>Pass on the events of the session, and {@link #mount}.
@@ -51,6 +53,7 @@ public final class Handover implements AutoCloseable {
   private final StateMemory memory;
   private final EntryLog log;
   private final Takeover.Left left;
+  private final ShortcutNotes shortcuts;
 
   /** Null in the first process. */
   private final @Nullable Device inherited;
@@ -73,8 +76,14 @@ public final class Handover implements AutoCloseable {
     this.memory = memory;
     this.log = log;
     this.left = left;
+    this.shortcuts = shortcutsIn(memory);
     this.inherited = inherited;
     this.parent = parent;
+  }
+
+  /** The process's usual clock has an offset of its own, and runs on during a suspend. */
+  private static ShortcutNotes shortcutsIn(StateMemory memory) {
+    return new ShortcutNotes(memory.shortcuts(), System::nanoTime, Requests::afterAnswer);
   }
 
   public static Handover first() throws IOException {
@@ -95,10 +104,15 @@ public final class Handover implements AutoCloseable {
       beforeUpgrade.run();
     }
     Takeover.awaitTurn(memory);
+    ShortcutNotes taken = shortcutsIn(memory);
+    if (taken.isHolding()) {
+      throw new HeldWorkLost(keeper);
+    }
     EntryLog log = new EntryLog(memory.log());
     Device device = new Device(descriptors.device);
     try {
       Takeover.Left left = new Takeover(memory, log, device).run();
+      taken.awaitLoans(LockSupport::parkNanos);
       return new Handover(memory, log, left, device, keeper);
     } catch (Device.Unmounted e) {
       keeper.process().destroy();
@@ -137,6 +151,11 @@ public final class Handover implements AutoCloseable {
     return memory.root().get();
   }
 
+  /** Internal. */
+  public ShortcutNotes shortcuts() {
+    return shortcuts;
+  }
+
   public VfsOptions options(VfsOptions usual) {
     return usual.withProcess(memory.predecessors().get() + 1);
   }
@@ -170,7 +189,7 @@ public final class Handover implements AutoCloseable {
     locksReported = locks.inherit(handles.inheritLocks(cutOff), handles::onLocksChanged);
     onSessionOpened(master.origin());
     requests = new Requests(memory, log, handles, left, master);
-    watch = new Watch(memory.successor(), requests, handles, unsent);
+    watch = new Watch(memory.successor(), requests, handles, shortcuts, unsent);
   }
 
   /** Locks belong to a session of this origin from now on. */

@@ -11,6 +11,8 @@ import io.lockstep.wire.message.KeptEntry;
 import io.lockstep.wire.message.LockHolder;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
@@ -89,6 +91,16 @@ final class Requests implements Journal {
     return turn == null ? change : turn.once.number(master, change);
   }
 
+  /** Runs a task when the calling thread's request is answered, or at once if it has none. */
+  static void afterAnswer(Runnable task) {
+    Turn turn = CURRENT.get();
+    if (turn == null) {
+      task.run();
+    } else {
+      turn.afterAnswer.add(task);
+    }
+  }
+
   @Override
   public Slot takeSlot() {
     Turn inherited = untaken.poll();
@@ -154,6 +166,7 @@ final class Requests implements Journal {
   private final class Turn implements Slot {
     private final RequestSlot slot;
     private final Once once;
+    private final List<Runnable> afterAnswer = new ArrayList<>();
     private boolean inherited;
 
     /** The file of the current request, if that may report a loss. */
@@ -235,6 +248,8 @@ final class Requests implements Journal {
       leaveFile();
       slot.clear();
       once.close();
+      afterAnswer.forEach(Runnable::run);
+      afterAnswer.clear();
       if (inherited) {
         inherited = false;
         inheritedChanges.remove(this);

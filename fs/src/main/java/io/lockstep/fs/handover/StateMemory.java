@@ -13,7 +13,7 @@ import java.nio.file.StandardOpenOption;
  * room.
  *
  * <pre>
- *   one page of words | 512 x {@link RequestSlot} | {@link EntryLog}
+ *   one page of words | 512 x {@link RequestSlot} | {@link EntryLog} | {@link ShortcutNotes}
  * </pre>
  *
  * <p>Immutable; its parts say who writes them.
@@ -28,6 +28,7 @@ final class StateMemory {
   private static final int HEADER_BYTES = 4096;
   private static final int LOG_OFFSET = HEADER_BYTES + SLOTS * RequestSlot.BYTES;
   private static final int LOG_BYTES = 512 << 20;
+  private static final int SHORTCUTS_OFFSET = LOG_OFFSET + LOG_BYTES;
 
   private final int descriptor;
   private final ByteBuffer memory;
@@ -40,7 +41,8 @@ final class StateMemory {
     }
     try (FileChannel file =
         FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      this.memory = file.map(FileChannel.MapMode.READ_WRITE, 0, LOG_OFFSET + LOG_BYTES);
+      this.memory =
+          file.map(FileChannel.MapMode.READ_WRITE, 0, SHORTCUTS_OFFSET + ShortcutNotes.BYTES);
     }
   }
 
@@ -117,6 +119,11 @@ final class StateMemory {
   RequestSlot slot(int index) {
     return new RequestSlot(
         index, memory.slice(HEADER_BYTES + index * RequestSlot.BYTES, RequestSlot.BYTES));
+  }
+
+  /** Releases before 0.5 do not map this part. */
+  ByteBuffer shortcuts() {
+    return memory.slice(SHORTCUTS_OFFSET, ShortcutNotes.BYTES);
   }
 
   ByteBuffer log() {

@@ -21,20 +21,30 @@ final class Watch extends Thread {
    */
   private static final List<Integer> PAUSES_S = List.of(1, 2, 4);
 
+  /** With the pauses, this stays below the 20 s for which a successor waits. */
+  private static final long SHORTCUTS_NS = TimeUnit.SECONDS.toNanos(5);
+
   private final Word successor;
   private final Requests requests;
   private final Handles handles;
+  private final ShortcutNotes shortcuts;
   private final BooleanSupplier unsent;
 
   /**
    * @param unsent whether any file has writes that not all members have received
    */
-  Watch(Word successor, Requests requests, Handles handles, BooleanSupplier unsent) {
+  Watch(
+      Word successor,
+      Requests requests,
+      Handles handles,
+      ShortcutNotes shortcuts,
+      BooleanSupplier unsent) {
     super("fuse-handover");
     setDaemon(true);
     this.successor = successor;
     this.requests = requests;
     this.handles = handles;
+    this.shortcuts = shortcuts;
     this.unsent = unsent;
   }
 
@@ -44,23 +54,42 @@ final class Watch extends Thread {
       for (long tick = 1; ; tick++) {
         Thread.sleep(TICK_MS);
         handles.refreshWritten();
+        shortcuts.refresh();
         if (tick % TICKS_FOR_ALL == 0) {
           handles.refreshAll();
         }
         long pid = successor.get();
         if (pid != 0) {
+          endShortcuts();
           for (int pauseS : PAUSES_S) {
             maybeGiveWay(pid, TimeUnit.SECONDS.toNanos(pauseS));
             Thread.sleep(TICK_MS);
           }
           LOG.warn(
               "no upgrade: requests or writes did not end in time, or process {} has ended", pid);
+          shortcuts.refuse(false);
           successor.set(0);
         }
       }
     } catch (InterruptedException unmounted) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Programs go on meanwhile, so that their pause is as short as without shortcuts. */
+  private void endShortcuts() throws InterruptedException {
+    shortcuts.refuse(true);
+    long startNs = System.nanoTime();
+    while (!shortcuts.isClear() && System.nanoTime() - startNs < SHORTCUTS_NS) {
+      Thread.sleep(TICK_MS);
+      handles.refreshWritten();
+      shortcuts.refresh();
+    }
+  }
+
+  private boolean isAllSent() {
+    shortcuts.refresh();
+    return shortcuts.isClear() && !unsent.getAsBoolean();
   }
 
   /**
@@ -73,11 +102,12 @@ final class Watch extends Thread {
       return;
     }
     try {
-      while (unsent.getAsBoolean() && System.nanoTime() - startNs < pauseNs) {
+      while (!isAllSent() && System.nanoTime() - startNs < pauseNs) {
         Thread.sleep(TICK_MS);
       }
-      if (!unsent.getAsBoolean() && !Takeover.hasEnded(pid) && !isInterrupted()) {
+      if (isAllSent() && !Takeover.hasEnded(pid) && !isInterrupted()) {
         handles.refreshAll();
+        shortcuts.refreshAll();
         LOG.info("giving way to process {}", pid);
         Runtime.getRuntime().halt(0);
       }

@@ -146,6 +146,7 @@ public final class KernelCaches {
       // The kernel has a file handle of a node that it has forgotten.
       return entry(parent, vfs.byHandle(inode(parent)));
     }
+    vfs.loans().onPassed(inode(parent));
     Attributes found = vfs.lookup(inode(parent), name);
     if (name.equals(PARENT)) {
       return entry(node(found.getInode()), found);
@@ -159,7 +160,8 @@ public final class KernelCaches {
     }
     Attributes shown = sizes.beforeShowing(node, found);
     Timeouts.Entry keep = timeouts.ofLookup(thread, parent, name, node, shown);
-    // Without attributes, an open asks a second time, which a later fchmod needs.
+    // Without attributes, an open asks a second time, which a later fchmod needs. The kernel then
+    // also forgets an ACL that it has from an earlier process, whose nodes are all in doubt (P17).
     double seconds = owners.onAsked(thread, node, shown) ? keep.attributeSeconds() : 0;
     return answer(node, shown, keep.nameSeconds(), seconds);
   }

@@ -2,6 +2,7 @@ package io.lockstep.fs.locks;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.Times;
+import io.lockstep.fs.calls.Shortcuts;
 import io.lockstep.fs.locks.LockSpec.Whose;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
@@ -21,7 +22,7 @@ import java.util.function.Consumer;
  * mount (P21). It only ever says yes. At the first conflict it returns the delegation, with the
  * locks that are held, so waits, refusals and deadlocks are always decided by lockd.
  *
- * <p>Confined to the agent of its {@link FileLocks}.
+ * <p>Confined to the agent of its {@link FileLocks}, but for its volatile fields.
  */
 final class DelegatedLocks {
   private static final int FILES_MAX = 1_024;
@@ -61,6 +62,8 @@ final class DelegatedLocks {
   private final Map<Long, ReclaimLocks> returning = new HashMap<>();
 
   private long executed;
+  private volatile Shortcuts shortcuts = Shortcuts.ALL;
+  private volatile boolean coversAny;
 
   DelegatedLocks(Peer lockd, Agent agent, Times times, HeldLocks held, LockDelegationRules rules) {
     this.lockd = lockd;
@@ -73,6 +76,20 @@ final class DelegatedLocks {
   /** Whether lockd may not know the locks that this mount has on the file. */
   boolean covers(long inode) {
     return delegations.containsKey(inode) || returning.containsKey(inode);
+  }
+
+  /** By any thread. The same for all files. */
+  boolean coversAny() {
+    return coversAny;
+  }
+
+  private void publish() {
+    coversAny = !delegations.isEmpty() || !returning.isEmpty();
+  }
+
+  /** By any thread. A successor can only keep the locks that lockd knows (P17). */
+  void allow(Shortcuts allowed) {
+    shortcuts = allowed;
   }
 
   /** How many operations have needed no message. */
@@ -106,7 +123,7 @@ final class DelegatedLocks {
   /** The operation has its id, and goes to lockd. Decides whether it asks for the delegation. */
   void onSending(LockOperation operation, LockRequests requests) {
     long inode = operation.spec.inode();
-    if (operation.spec.flock() || held.isJournaled()) {
+    if (operation.spec.flock() || !shortcuts.mayHold()) {
       return;
     }
     Use use = use(inode);
@@ -129,7 +146,12 @@ final class DelegatedLocks {
     long inode = operation.spec.inode();
     Set<Whose> owners = held.fcntlOwners(inode);
     if (use(inode).asking == operation.id && hasRoom(owners)) {
-      delegations.put(inode, new Delegation(operation.id, at, owners));
+      shortcuts.tryHold(
+          () -> {
+            delegations.put(inode, new Delegation(operation.id, at, owners));
+            publish();
+            return true;
+          });
     }
   }
 
@@ -158,6 +180,7 @@ final class DelegatedLocks {
       delegations.clear();
     }
     returning.clear();
+    publish();
   }
 
   private void giveBack(long inode) {
@@ -180,6 +203,7 @@ final class DelegatedLocks {
           confirmed -> {
             if (confirmed) {
               returning.remove(inode, report);
+              publish();
             } else {
               agent.schedule(RETRY_NS, () -> sendUntilConfirmed(inode, report));
             }

@@ -3,6 +3,7 @@ package io.lockstep.fs.locks;
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
+import io.lockstep.fs.calls.Shortcuts;
 import io.lockstep.fs.locks.LockOperation.State;
 import io.lockstep.fs.locks.LockSpec.Whose;
 import io.lockstep.wire.Peer;
@@ -125,12 +126,23 @@ public final class FileLocks implements SessionEvents {
    * @return completes when lockd has taken or refused each of them
    */
   public CompletableFuture<Void> inherit(List<KeptLocks> inherited, Consumer<KeptLocks> journal) {
+    allow(Shortcuts.NONE);
     agent.deliver(
         () -> {
           held.inherit(inherited, journal, agent);
           session.onTakenOver();
         });
     return session.reported();
+  }
+
+  /** Internal. Sets whether locks may be delegated. After {@link #inherit}, none are until then. */
+  public void allow(Shortcuts allowed) {
+    delegated.allow(allowed);
+  }
+
+  /** Internal. By any thread. Whether this mount may hold locks that lockd does not know. */
+  public boolean hasDelegations() {
+    return delegated.coversAny();
   }
 
   /** Internal. */

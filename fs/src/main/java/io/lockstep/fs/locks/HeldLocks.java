@@ -40,7 +40,6 @@ final class HeldLocks {
 
   private Consumer<Whose> onChanged = key -> {};
   private Consumer<Whose> onForgotten = key -> {};
-  private boolean journaled;
 
   /** Begins with inherited locks, and passes each change from now on to the journal (P17). */
   void inherit(List<KeptLocks> inherited, Consumer<KeptLocks> journal, Agent agent) {
@@ -49,15 +48,9 @@ final class HeldLocks {
       apply(
           new Whose(kept.getInode(), kept.getFlock(), kept.getOwner()), mine -> mine.inherit(kept));
     }
-    journaled = true;
     onChanged = key -> journal.accept(describe(key));
     // Lost locks stay in the journal until their descriptors are marked there.
     onForgotten = key -> agent.deliver(() -> onChanged.accept(key));
-  }
-
-  /** Whether a successor may inherit the locks. It can only keep those that lockd knows. */
-  boolean isJournaled() {
-    return journaled;
   }
 
   private KeptLocks describe(Whose key) {

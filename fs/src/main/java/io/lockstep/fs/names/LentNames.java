@@ -26,7 +26,10 @@ import java.util.stream.Stream;
  * kernel detach what is mounted below them.
  *
  * <p>The kernel counts the moment from when the asking thread runs again. The next question of that
- * thread proves that it has.
+ * thread proves that it has, and so does its exit.
+ *
+ * <p>Only names that paths go through are lent. Others would save little, and one that changes
+ * hands, such as a lock made by mkdir, would hold up its whole parent each time.
  *
  * <p>Guarded by its own lock.
  */
@@ -38,6 +41,9 @@ public final class LentNames {
 
   /** A thread that has its answer and asks nothing more has run again after this. */
   private static final long WAKING_NS = TimeUnit.SECONDS.toNanos(2);
+
+  /** The kernel may keep an answer for so much longer than the answer says. */
+  public static final long LATE_NS_MAX = WAKING_NS + TICKS_NS;
 
   private static final int DIRECTORIES_MAX = 4096;
   private static final int LOANS_PER_DIRECTORY_MAX = 64;
@@ -78,7 +84,7 @@ public final class LentNames {
   @GuardedBy("lock")
   private final Map<Integer, Kept> waking = new HashMap<>();
 
-  /** The directories that were looked up since {@link #sweptNs}. */
+  /** The directories in which a name was looked up since {@link #sweptNs}. */
   @GuardedBy("lock")
   private final Set<Long> recent = new HashSet<>();
 
@@ -89,13 +95,27 @@ public final class LentNames {
     this.sweptNs = nowNs;
   }
 
-  /** Notes that the kernel gets this name to keep. False unless it was just looked up before. */
+  /** The kernel looks a name up in this directory. */
+  public void onPassed(long directory, long nowNs) {
+    lock.lock();
+    try {
+      maybeSweep(nowNs);
+      if (recent.size() < DIRECTORIES_MAX) {
+        recent.add(directory);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Notes that the kernel gets this name to keep. False unless a path has just gone through it. */
   public boolean tryLend(int thread, Name name, long nowNs) {
     lock.lock();
     try {
       maybeSweep(nowNs);
-      if (recent.size() == DIRECTORIES_MAX
-          || recent.add(name.inode)
+      // The kernel passes a directory without a lookup while it keeps the next name.
+      boolean passed = recent.contains(name.inode) || !in(name.inode).isEmpty();
+      if (!passed
           || isMoving(name.place)
           || in(name.place.parent).size() >= LOANS_PER_DIRECTORY_MAX) {
         return false;
@@ -155,6 +175,29 @@ public final class LentNames {
       Kept kept = waking.remove(thread);
       if (kept != null) {
         kept.loan.endNs = nowNs + LENT_NS + TICKS_NS;
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The threads that have got a name, and have asked nothing since. */
+  public List<Integer> silentThreads() {
+    lock.lock();
+    try {
+      return List.copyOf(waking.keySet());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** A thread has exited at some earlier time, so it has taken all its answers. */
+  public void onExited(int thread, long nowNs) {
+    lock.lock();
+    try {
+      Kept kept = waking.get(thread);
+      if (kept != null && !kept.loan.isOver(nowNs + LENT_NS + TICKS_NS)) {
+        onQuestion(thread, nowNs);
       }
     } finally {
       lock.unlock();

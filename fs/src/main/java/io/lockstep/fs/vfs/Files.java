@@ -52,12 +52,6 @@ public final class Files {
   private final OpenInodes openInodes;
   private final boolean readOnly;
 
-  /**
-   * Not if programs outlive this process: nothing could tell them that times of a closed file are
-   * lost.
-   */
-  private final boolean holdsTimes;
-
   private final HandleTable<OpenFile> handles;
 
   Files(
@@ -76,7 +70,6 @@ public final class Files {
     this.opener = opener;
     this.readOnly = options.readOnly();
     this.handles = new HandleTable<>(options);
-    this.holdsTimes = !options.hasHandover();
   }
 
   /** Opens an existing file; the handle is good until {@link #release}. */
@@ -451,12 +444,12 @@ public final class Files {
    * while this mount is writing the file.
    */
   boolean trySetTimes(Attributes of, SetAttributes times) {
-    if (!holdsTimes) {
+    if (!names.shortcuts().mayHold()) {
       return false;
     }
     FileContent content = contents.open(of);
     try {
-      return content.trySetTimes(times);
+      return names.shortcuts().tryHold(() -> content.trySetTimes(times));
     } finally {
       content.close(content.newDescriptor(false));
     }
@@ -467,13 +460,15 @@ public final class Files {
     if (trySetTimes(of, SetAttributes.getDefaultInstance())) {
       return true;
     }
-    if (!holdsTimes || of.getSize() > 0) {
+    if (!names.shortcuts().mayHold() || of.getSize() > 0) {
       return false;
     }
     FileContent content = contents.open(of);
     try {
       content.maybeBeginWriting();
-      return content.trySetTimes(SetAttributes.getDefaultInstance());
+      return names
+          .shortcuts()
+          .tryHold(() -> content.trySetTimes(SetAttributes.getDefaultInstance()));
     } finally {
       content.close(content.newDescriptor(false));
     }

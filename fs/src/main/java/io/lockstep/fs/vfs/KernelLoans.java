@@ -6,28 +6,30 @@ import io.lockstep.fs.names.LentNames;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntPredicate;
 import java.util.function.LongConsumer;
 
 /**
  * Lends attributes, and names of directories, to the kernel while directory leases cover them
- * (P14). See {@code LentAttributes} and {@link LentNames} for how each kind ends. Immutable.
+ * (P14). See {@code LentAttributes} and {@link LentNames} for how each kind ends. Guarded by the
+ * lock of its {@link LentNames}, and a volatile field.
  */
 public final class KernelLoans {
+  /** Internal. No loan lasts longer, counted from when the mount grants it. */
+  public static final long LOAN_NS_MAX = Names.LENT_NS + LentNames.LATE_NS_MAX;
+
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(10);
 
   private final Names names;
   private final Lookups lookups;
   private final Threads threads;
   private final LentNames lent;
+  private volatile IntPredicate exists = thread -> true;
 
-  /** Not with a successor, which would not know what this process has lent (P17). */
-  private final boolean lends;
-
-  KernelLoans(Names names, Lookups lookups, Threads threads, boolean lends) {
+  KernelLoans(Names names, Lookups lookups, Threads threads) {
     this.names = names;
     this.lookups = lookups;
     this.threads = threads;
-    this.lends = lends;
     this.lent = new LentNames(nowNs());
   }
 
@@ -47,8 +49,8 @@ public final class KernelLoans {
    * 0 = not at all. If they change before, the listener of {@link #onOutdated} is called.
    */
   public long lend(Attributes shown) {
-    long lentNs = lends ? lookups.inodes().lend(shown) : 0;
-    return lentNs > 0 && areCached(shown.getInode()) ? lentNs : 0;
+    long lentNs = lookups.inodes().lend(shown);
+    return lentNs > 0 && areCached(shown.getInode()) && names.shortcuts().tryLend() ? lentNs : 0;
   }
 
   /** Whether attributes with another access control list may have been lent since this query. */
@@ -77,13 +79,27 @@ public final class KernelLoans {
    * @param thread that has asked; 0 = the kernel does not say which
    */
   public long lendName(int thread, long parent, ByteString name, Attributes found) {
-    if (!lends || thread == 0 || found.getType() != FileType.DIRECTORY || !names.mayLend()) {
+    if (thread == 0 || found.getType() != FileType.DIRECTORY || !names.mayLend()) {
       return 0;
     }
     LentNames.Name entry = new LentNames.Name(new LentNames.Place(parent, name), found.getInode());
     // The second look finds a recall that came before the loan was on record.
-    boolean granted = isCached(entry) && lent.tryLend(thread, entry, nowNs()) && isCached(entry);
+    boolean granted =
+        isCached(entry)
+            && names.shortcuts().tryLend()
+            && lent.tryLend(thread, entry, nowNs())
+            && isCached(entry);
     return granted ? LentNames.LENT_NS : 0;
+  }
+
+  /** Internal. Sets the test for a thread. It returns false only if that has surely exited. */
+  public void watchThreads(IntPredicate mayExist) {
+    exists = mayExist;
+  }
+
+  /** Internal. To be called when the kernel looks a name up in this directory. */
+  public void onPassed(long directory) {
+    lent.onPassed(directory, nowNs());
   }
 
   /** To be called when a lookup has found a directory, before {@link #lendName}. */
@@ -99,11 +115,16 @@ public final class KernelLoans {
   /**
    * To be called before the kernel gets the attributes of an inode that it has asked for. Waits
    * until it has no wrong name in that directory: 150 ms at most, or 2 s more if the thread that
-   * got the name has asked nothing since.
+   * got the name lives, and has asked nothing since.
    */
   public void awaitRightNames(long directory) {
     for (LentNames.Name name : lent.in(directory, nowNs())) {
       while (!isCached(name) && isLent(name) && !isRight(name)) {
+        for (int thread : lent.silentThreads()) {
+          if (!exists.test(thread)) {
+            lent.onExited(thread, nowNs());
+          }
+        }
         threads.pause(PAUSE_NS);
       }
     }

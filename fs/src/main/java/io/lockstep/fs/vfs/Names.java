@@ -6,6 +6,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.calls.Shortcuts;
 import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.names.PendingLookup;
 import io.lockstep.replication.session.SessionClock;
@@ -42,7 +43,7 @@ public final class Names implements SessionEvents {
   private static final long CACHE_BYTES = Runtime.getRuntime().maxMemory() / 5;
 
   /** How long the kernel keeps attributes: a mount that is stopped cannot take them back. */
-  private static final long LENT_NS = TimeUnit.SECONDS.toNanos(1);
+  static final long LENT_NS = TimeUnit.SECONDS.toNanos(1);
 
   private final NameCache cache;
   private final DirectoriesInUse inUse = new DirectoriesInUse();
@@ -52,6 +53,7 @@ public final class Names implements SessionEvents {
   private final Consumer<Request> tell;
   private final @Nullable ChangeQueue queue;
   private volatile LongConsumer kernel = inode -> {};
+  private volatile Shortcuts shortcuts = Shortcuts.ALL;
   private volatile long term;
 
   /**
@@ -111,6 +113,15 @@ public final class Names implements SessionEvents {
   public void touched(long inode) {
     cache.onTouched(inode);
     cache.dropOutdated(kernel);
+  }
+
+  /** Internal. Sets what the vfs may lend and hold. Call this before its first request. */
+  public void allow(Shortcuts allowed) {
+    shortcuts = allowed;
+  }
+
+  Shortcuts shortcuts() {
+    return shortcuts;
   }
 
   @Nullable ChangeQueue queue() {

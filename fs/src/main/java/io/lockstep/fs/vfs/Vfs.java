@@ -8,6 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.calls.LastKnown;
 import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.calls.Shortcuts;
 import io.lockstep.fs.handles.OpenInodeCloser;
 import io.lockstep.fs.handles.OpenInodes;
 import io.lockstep.fs.locks.FileLocks;
@@ -99,6 +100,10 @@ public final class Vfs implements AutoCloseable {
     OpenInodes openInodes = new OpenInodes(threads);
     this.closer = new OpenInodeCloser(openInodes, this.master);
     this.names = names;
+    if (options.hasHandover()) {
+      // Until they can be noted for a successor.
+      names.allow(Shortcuts.NONE);
+    }
     this.lookups = new Lookups(this.master, contents, names, options.root());
     this.inodes = lookups.inodes();
     this.changes = new NameChanges(this.master, names);
@@ -113,7 +118,7 @@ public final class Vfs implements AutoCloseable {
             this.master, lookups, changes, contents, this::setAttributes, options.acls());
     this.privileges = new PrivilegeRemoval(lookups, names, changes);
     this.locks = new Locks(fileLocks, files, this.master);
-    this.loans = new KernelLoans(names, lookups, threads, !options.hasHandover());
+    this.loans = new KernelLoans(names, lookups, threads);
     this.accessTimes = new AccessTimes(this.master, lookups, changes, options);
 
     this.space = new LastKnown<>(this.master);

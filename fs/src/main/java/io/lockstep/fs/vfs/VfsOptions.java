@@ -62,8 +62,8 @@ public record VfsOptions(
   }
 
   /**
-   * Whether the mount outlives its process (P17). It then lends the kernel no names of directories,
-   * holds back no times of closed files, and uses no request that an older successor may not know.
+   * Whether the mount outlives its process (P17). It then lends and holds only what it has noted
+   * for a successor, and uses no request that an older successor may not know.
    */
   public boolean hasHandover() {
     return process != 0;

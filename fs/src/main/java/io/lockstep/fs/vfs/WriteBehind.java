@@ -38,6 +38,7 @@ import io.lockstep.wire.posix.Inodes;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -107,7 +108,7 @@ final class WriteBehind {
   }
 
   private boolean begin(long inode) {
-    return queue != null && queue.tryBegin(inode);
+    return queue != null && queue.tryBegin(inode) && names.shortcuts().mayHold();
   }
 
   private boolean prepare(CreateInode asked) throws Outcome {
@@ -332,7 +333,13 @@ final class WriteBehind {
       List<Long> directories,
       ApplyChanges.Change.Builder change) {
     boolean alone = names.cache().isAlone(pending, directories.get(0));
-    return known ? queue.tryAdd(ticket, alone, directories, change) : null;
+    ChangeQueue.Queued[] queued = {null};
+    BooleanSupplier add =
+        () -> {
+          queued[0] = queue.tryAdd(ticket, alone, directories, change);
+          return queued[0] != null;
+        };
+    return known && names.shortcuts().tryHold(add) ? queued[0] : null;
   }
 
   /** Returns what the master will answer, or null if the change was not queued. */
@@ -418,7 +425,9 @@ final class WriteBehind {
       return false;
     }
     CompletableFuture<Void> sent = new CompletableFuture<>();
-    if (!queue.closedFiles().tryAdd(sent, master.clock().nowNs())) {
+    if (!names
+        .shortcuts()
+        .tryHold(() -> queue.closedFiles().tryAdd(sent, master.clock().nowNs()))) {
       return false;
     }
     try {
@@ -469,6 +478,7 @@ final class WriteBehind {
   void onSynced(long inode) {
     if (queue != null) {
       queue.onSynced(inode);
+      names.shortcuts().onSynced(inode);
     }
   }
 

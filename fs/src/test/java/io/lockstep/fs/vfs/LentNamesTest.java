@@ -93,7 +93,7 @@ class LentNamesTest {
     MasterCalls master = new MasterCalls(new Master(), threads, Times.DEFAULT.operationNs(), null);
     Contents contents = new MemoryContents(new MemoryMaster());
     lookups = new Lookups(master, contents, names, PARENT);
-    loans = new KernelLoans(names, lookups, threads, true);
+    loans = new KernelLoans(names, lookups, threads);
     loans.onOutdated(keptAttributes::remove);
   }
 
@@ -129,6 +129,7 @@ class LentNamesTest {
     start();
     walk(THREAD, PARENT);
     assertThat(keptUntilNs).as("one lookup lends nothing").containsEntry(PARENT, time.nowNs());
+    loans.onPassed(CHILD.getInode());
     walk(THREAD, PARENT);
     assertThat(keptUntilNs.get(PARENT)).isGreaterThan(time.nowNs());
   }
@@ -151,6 +152,41 @@ class LentNamesTest {
     time.advance(90);
     assertThat(walk(OTHER_THREAD, PARENT)).isTrue();
     assertThat(lookupsAsked).isEqualTo(2);
+  }
+
+  @Test
+  void lockMadeByMkdirChangesHandsWithoutAWait() throws Outcome {
+    start();
+    walk(THREAD, PARENT);
+    walk(THREAD, PARENT);
+    assertThat(waitAfterRemovalMs()).isZero();
+  }
+
+  @Test
+  void mutantThatLendsABareDirectoryIsCaught() {
+    Patch.of(LentNames.class, "if (!passed", "if (false")
+        .assertCaughtBy(() -> new LentNamesTest().lockMadeByMkdirChangesHandsWithoutAWait());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void onlyALivingThreadCanTakeItsNameLate(boolean lives) throws Outcome {
+    lend();
+    loans.watchThreads(thread -> lives);
+    assertThat(waitAfterRemovalMs()).isEqualTo(lives ? 2150 : 150);
+  }
+
+  @Test
+  void mutantThatTakesSilenceForAnExitIsCaught() {
+    Patch.of(KernelLoans.class, "!exists.test(thread)", "true")
+        .assertCaughtBy(() -> new LentNamesTest().onlyALivingThreadCanTakeItsNameLate(true));
+  }
+
+  private long waitAfterRemovalMs() throws Outcome {
+    long startNs = time.nowNs();
+    removeElsewhere();
+    assertThat(walk(OTHER_THREAD, PARENT)).isFalse();
+    return TimeUnit.NANOSECONDS.toMillis(time.nowNs() - startNs);
   }
 
   @Test

@@ -505,6 +505,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return files().stream().anyMatch(file -> file.buffer().hasUntoldMtime());
   }
 
+  /** Internal. By any thread. The same for all times that settling would not find again. */
+  public boolean holdsTimes() {
+    return entries.values().stream()
+        .anyMatch(entry -> entry.content.file().buffer().timesNeedMaster());
+  }
+
   /** Internal. What a call on the bytes of this file waits for, if the master answers. */
   public Awaited awaited(long inode) {
     FileWrites file = find(inode);

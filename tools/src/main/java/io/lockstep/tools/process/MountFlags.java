@@ -160,14 +160,15 @@ public record MountFlags(
   /** These options promise that a call loses nothing if the process of the mount dies after it. */
   private static boolean namesBehind(List<String> options) throws UserError {
     boolean asked = options.lastIndexOf(NAMES_BEHIND) > options.lastIndexOf(NAMES_SYNC);
-    for (String strict : List.of("handover", "sync", "dirsync", "writeback=off")) {
+    for (String strict : List.of("sync", "dirsync", "writeback=off")) {
       if (options.contains(strict) && asked) {
         throw UserError.misuse("%s needs %s: leave out %s", strict, NAMES_SYNC, NAMES_BEHIND);
       } else if (options.contains(strict)) {
         return false;
       }
     }
-    return asked || !options.contains(NAMES_SYNC);
+    // With both, a crash can end the mount. So that has to be the user's choice.
+    return asked || !(options.contains(NAMES_SYNC) || options.contains("handover"));
   }
 
   /** The options for the kernel that follow from a generic option of mount(8). */

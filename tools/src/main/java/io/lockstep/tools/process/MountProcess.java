@@ -17,6 +17,7 @@ import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.fs.fuse.MountOptions;
 import io.lockstep.fs.handover.Handover;
+import io.lockstep.fs.handover.HeldWorkLost;
 import io.lockstep.fs.vfs.SlowOperations;
 import io.lockstep.fs.vfs.Threads;
 import io.lockstep.fs.vfs.Vfs;
@@ -124,6 +125,11 @@ public final class MountProcess {
     MountProcess process = new MountProcess(settings, flags, MountParts.PRODUCTION, inherited);
     try {
       process.run(state, lifetime);
+    } catch (HeldWorkLost e) {
+      LOG.error("{}", e.getMessage());
+      ProcessLog.flush();
+      e.endMount();
+      Runtime.getRuntime().halt(1);
     } catch (IOException | UserError | Outcome | RuntimeException e) {
       if (process.mount == null) {
         LOG.error("this process cannot take over: {}", e.toString());

@@ -11,7 +11,12 @@ public class LentNamesOperations {
   private final LentNames.Name name = new LentNames.Name(place, 7);
   private final LentNames lent = new LentNames(0);
 
-  /** The first call sweeps, and is refused. All later ones get the name. */
+  @Operation
+  public void pass() {
+    lent.onPassed(name.inode(), LentNames.LENT_NS);
+  }
+
+  /** Gets the name once a path has gone through it. */
   @Operation
   public boolean lend() {
     return lent.tryLend(1, name, LentNames.LENT_NS);

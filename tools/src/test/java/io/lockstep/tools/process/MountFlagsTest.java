@@ -50,8 +50,10 @@ class MountFlagsTest {
     for (String strict : List.of("names=sync", "handover", "sync", "dirsync", "writeback=off")) {
       assertThat(parse(strict).namesBehind()).as(strict).isFalse();
     }
-    assertThatThrownBy(() -> parse("names=behind", "handover"))
-        .hasMessage("handover needs names=sync: leave out names=behind");
+    assertThat(parse("names=behind", "handover").namesBehind()).isTrue();
+    assertThat(parse("handover", "names=behind", "names=sync").namesBehind()).isFalse();
+    assertThatThrownBy(() -> parse("names=behind", "handover", "dirsync"))
+        .hasMessage("dirsync needs names=sync: leave out names=behind");
   }
 
   /** mount(8) passes these options on. It has decided already who may mount. */

@@ -38,7 +38,8 @@ public final class MountArguments {
       split = ",",
       description = {
         "mount options, separated by commas or each with its own -o: those listed below, and"
-            + " generic ones such as noexec. handover, writeback=off, sync and dirsync imply names=sync."
+            + " generic ones such as noexec. writeback=off, sync and dirsync imply names=sync."
+            + " So does handover, unless you add names=behind: a crash with unsent changes then ends the mount."
       })
   private List<String> options = new ArrayList<>();
 
