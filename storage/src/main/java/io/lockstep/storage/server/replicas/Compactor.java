@@ -53,14 +53,16 @@ final class Compactor implements Compaction.Budgets {
     if (waiting.size() < WAITING_MAX) {
       waiting.add(new Job(family, 0));
     }
-    maybeBegin();
+    // While none may move, each search would go through all that wait.
+    if (!retrying) {
+      maybeBegin();
+    }
   }
 
   private void maybeBegin() {
     if (running) {
       return;
     }
-    waiting.removeIf(job -> !context.replicas().containsKey(job.family.set()));
     Optional<Job> next = waiting.stream().filter(job -> mayMove(job.family)).findFirst();
     if (next.isPresent()) {
       running = true;
@@ -74,6 +76,7 @@ final class Compactor implements Compaction.Budgets {
 
   private void retry() {
     retrying = false;
+    waiting.removeIf(job -> !context.replicas().containsKey(job.family.set()));
     maybeBegin();
   }
 
