@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.assertj.core.api.SoftAssertions;
@@ -48,10 +49,10 @@ class BadSectorsIT extends ClusterCase {
     cluster.startDaemons(1, 3);
     cluster.createVolume(VOLUME, 3);
     point = cluster.mount(TestCluster.MOUNT, VOLUME);
-    Files.write(point.resolve("large"), bytes(LARGE));
+    create("large", LARGE);
     for (int disk = 0; disk < 3; disk++) {
-      Files.write(point.resolve("tiny" + disk), bytes(3000));
-      Files.write(point.resolve("two" + disk), bytes(2 * BLOCK));
+      create("tiny" + disk, 3000);
+      create("two" + disk, 2 * BLOCK);
     }
     rest();
     byScrub();
@@ -124,8 +125,8 @@ class BadSectorsIT extends ClusterCase {
 
   private void byChanges(Harm harm) throws Exception {
     for (int disk = 0; disk < 3; disk++) {
-      Files.write(point.resolve(harm.name() + disk), bytes(3 << 20 | 100));
-      Files.write(point.resolve(harm + "cut" + disk), bytes(30_000));
+      create(harm.name() + disk, 3 << 20 | 100);
+      create(harm + "cut" + disk, 30_000);
     }
     rest();
     for (int disk = 0; disk < 3; disk++) {
@@ -166,6 +167,22 @@ class BadSectorsIT extends ClusterCase {
     }
   }
 
+  /** A mount may send a small file only after its close. */
+  private void create(String name, int size) throws IOException {
+    Files.write(point.resolve(name), bytes(size));
+    cluster.eventually(
+        "each disk has " + name,
+        60,
+        () -> {
+          for (int disk = 0; disk < 3; disk++) {
+            if (tryFind(disk, objectName(name)).isEmpty()) {
+              return false;
+            }
+          }
+          return true;
+        });
+  }
+
   private RandomAccessFile open(String name) throws IOException {
     return new RandomAccessFile(point.resolve(name).toFile(), "rwd");
   }
@@ -194,8 +211,15 @@ class BadSectorsIT extends ClusterCase {
     injured.clear();
   }
 
+  /** Asks the daemons themselves, since their last heartbeats may be older than the last write. */
   private void rest() {
-    cluster.eventually("all are in step", 60, () -> cluster.isClean() && cluster.hasNoMark());
+    cluster.eventually(
+        "all are in step, and have no mark",
+        60,
+        () -> {
+          TestCluster.Said marked = cluster.ask("heal", "list", VOLUME, "--output=json");
+          return marked.exitCode() == 0 && marked.json().isEmpty() && cluster.hasNoMark();
+        });
   }
 
   private void succeeds(String... words) {
@@ -204,17 +228,23 @@ class BadSectorsIT extends ClusterCase {
   }
 
   private Path copy(int disk, String name) throws IOException {
-    return find(
-        disk,
-        String.format(
-            Locale.ROOT, "/%016x.0", (Long) Files.getAttribute(point.resolve(name), "unix:ino")));
+    return find(disk, objectName(name));
+  }
+
+  private String objectName(String name) throws IOException {
+    return String.format(
+        Locale.ROOT, "/%016x.0", (Long) Files.getAttribute(point.resolve(name), "unix:ino"));
   }
 
   private Path find(int disk, String part) throws IOException {
+    return tryFind(disk, part)
+        .orElseThrow(() -> new AssertionError("disk " + disk + " has no file with " + part));
+  }
+
+  private Optional<Path> tryFind(int disk, String part) throws IOException {
     try (Stream<Path> all = Files.walk(drives.get(disk).root().resolve("replicas"))) {
       return all.filter(file -> file.toString().contains(part) && Files.isRegularFile(file))
-          .findAny()
-          .orElseThrow(() -> new AssertionError("disk " + disk + " has no file with " + part));
+          .findAny();
     }
   }
 

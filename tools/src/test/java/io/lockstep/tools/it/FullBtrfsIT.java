@@ -13,6 +13,8 @@ class FullBtrfsIT extends ClusterCase {
   /** Of 64 MiB. The daemon's database uses some of them. */
   private static final long RESERVE_MIB_MIN = 56;
 
+  private static final long FULL_MIB_MAX = 72;
+
   @Test
   void writersGetEnospcAndTheReserveHolds() throws Exception {
     cluster = TestCluster.empty("btrfs");
@@ -23,9 +25,16 @@ class FullBtrfsIT extends ClusterCase {
     Path point = mounted(TestCluster.MOUNT);
     script(point, "fallocate -l 8M unwritten; fallocate -l 64M image; " + write("image", 64));
 
-    String filling = script(point, write("filler", 320) + " || true");
+    // Btrfs counts bytes twice while it writes them back, so a stream may be refused early.
+    cluster.eventually(
+        "only the reserve is left",
+        120,
+        () -> {
+          assertThat(script(point, write("filler", 320) + " oflag=append || true"))
+              .contains("No space");
+          return freeMib(drive) <= FULL_MIB_MAX;
+        });
     assertThat(freeMib(drive)).as("after a stream").isGreaterThanOrEqualTo(RESERVE_MIB_MIN);
-    assertThat(filling).contains("No space");
 
     // Btrfs frees an extent only when all of it is overwritten.
     String overwriting =
