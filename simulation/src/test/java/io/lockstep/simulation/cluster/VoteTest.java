@@ -8,6 +8,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.simulation.disk.StoredPage;
 import io.lockstep.storage.repair.Ballot;
+import io.lockstep.storage.repair.BlockQuorum;
 import io.lockstep.storage.server.objects.Reads;
 import io.lockstep.storage.server.repair.RunningVotes;
 import io.lockstep.wire.Replies;
@@ -239,6 +240,57 @@ class VoteTest {
       assertThat(scene.node(damaged).disk().badSectors()).isZero();
       assertThat(scene.node(damaged).disk().badSectorTries()).isBetween(1, 3);
     }
+  }
+
+  /** The others leave the step, and then the first member restarts with a bad sector. */
+  private static void loseSectorOfLastMember(Scene scene, String start) {
+    scene.it.first.mount.host().crash();
+    scene.it.cluster.storages().subList(1, 3).forEach(node -> node.kill(false));
+    scene.it.cluster.network().swallow(Request.BodyCase.HASH_OBJECT);
+    scene.it.cluster.storages().subList(1, 3).forEach(StorageNode::start);
+    scene.it.cluster.await(
+        "one member in step", 5, () -> scene.it.cluster.masters().config().readers().size() == 1);
+    scene.page(0, start).breakSector();
+    scene.restart(1);
+    scene.it.cluster.network().deliver(Request.BodyCase.HASH_OBJECT);
+    scene.it.pass(30);
+    scene.it.cluster.storages().subList(1, 3).forEach(StorageNode::start);
+    scene.it.pass(90);
+  }
+
+  @Test
+  void lastMemberInStepTakesAnUnreadableBlockThatTheOthersShare() {
+    try (Scene scene = new Scene()) {
+      scene.it.first.run(file -> file.write(0, "just synced").fsync());
+      loseSectorOfLastMember(scene, "just");
+
+      assertThat(scene.node(0).disk().badSectors()).as("bad sectors in the file").isZero();
+      assertThat(scene.it.cluster.masters().config().readers()).hasSize(3);
+      scene.assertEverywhere("just synced");
+      scene.it.second.run(file -> file.write(0, "writable").fsync());
+    }
+  }
+
+  @Test
+  void lastMemberInStepTakesNoBlockThatHasMissedAWrite() {
+    try (Scene scene = new Scene()) {
+      scene.node(1).kill(false);
+      scene.it.first.run(file -> file.write(0, "just synced").fsync());
+      loseSectorOfLastMember(scene, "just");
+
+      assertThat(scene.stored(scene.node(0), 4)).as("the file on a disk").isEqualTo("just");
+      assertThat(scene.stored(scene.node(2), 4)).as("the file on a disk").isEqualTo("just");
+    }
+  }
+
+  @Test
+  void wrongQuorumsAreCaught() {
+    assertCaught(
+        Patch.of(BlockQuorum.class, ">= quorum", "> quorum"),
+        () -> new VoteTest().lastMemberInStepTakesAnUnreadableBlockThatTheOthersShare());
+    assertCaught(
+        Patch.of(BlockQuorum.class, ">= quorum", "> 0"),
+        () -> new VoteTest().lastMemberInStepTakesNoBlockThatHasMissedAWrite());
   }
 
   /** So a mount reads a file of a snapshot. */

@@ -114,8 +114,8 @@ public final class ObjectAudit {
   }
 
   /**
-   * Gives an unreadable block without a checksum that of these bytes. Both copies must be in step
-   * and at rest.
+   * Gives an unreadable block without a checksum that of these bytes. They must include each synced
+   * write.
    */
   public void learnIfUnreadable(long block, ByteBuffer bytes) throws IOException, Outcome {
     if (backing.badBlocks().all().contains(block)

@@ -6,6 +6,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.storage.repair.BlockQuorum;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.ObjectTask;
 import io.lockstep.storage.server.disk.Replica;
@@ -32,8 +33,9 @@ import java.util.zip.CRC32C;
  * whole copies in step, then from any copy (I14).
  *
  * <p>The checksum decides which copy is right: bytes of another member are written only if they
- * match it. So this needs no lease, and writes of clients may go on. {@link FileRestore} handles a
- * missing or cut file.
+ * match it. An unreadable block that has no checksum first gets one from a settled copy in step, or
+ * else from a {@link BlockQuorum}. So this needs no lease, and writes of clients may go on. {@link
+ * FileRestore} handles a missing or cut file.
  *
  * <p>Confined to the control agent.
  */
@@ -272,6 +274,7 @@ final class ObjectScrub {
   private final class BlockRepair {
     private final long block;
     private final ArrayDeque<Source> sources = new ArrayDeque<>();
+    private final List<ByteBuffer> unchecked = new ArrayList<>();
     private final boolean writes;
     private int rounds;
     private long epoch;
@@ -293,6 +296,7 @@ final class ObjectScrub {
         replica.view().reachable().forEach(member -> sources.add(new Source(member, true)));
       }
       rounds++;
+      unchecked.clear();
       epoch = replica.view().epoch();
       failure = Result.LOST;
       tryNext();
@@ -346,17 +350,24 @@ final class ObjectScrub {
         return;
       }
       boolean settledThere = !source.unchecked() && !reply.getObjectState().getDirty();
+      if (source.unchecked()) {
+        unchecked.add(ByteBuffer.wrap(bytes));
+      }
+      boolean hasQuorum =
+          failure == Result.LOST
+              && BlockQuorum.isReached(replica.view().config(), unchecked, ByteBuffer.wrap(bytes));
       ObjectTask.run(
           context,
           key,
           object -> {
             Replica.View view = replica.view();
-            if (settledThere
-                && object.marks().isSettled()
-                && view.isReader()
-                && view.epoch() == epoch) {
+            boolean current = hasQuorum || (settledThere && object.marks().isSettled());
+            if (current && view.isReader() && view.epoch() == epoch) {
               object.audit().learnIfUnreadable(block, ByteBuffer.wrap(bytes));
-              object.storeSums();
+              // Under a mark, that would remove the void checksums that a vote may need.
+              if (object.marks().isSettled()) {
+                object.storeSums();
+              }
             }
             return object.audit().restoreBlock(block, ByteBuffer.wrap(bytes));
           },
