@@ -52,6 +52,18 @@ class HuntTest {
     Seeds.with(Feature.SEGMENTS).assertReach(mark);
   }
 
+  @ParameterizedTest
+  @EnumSource(
+      names = {
+        "RECALL_DELAYED",
+        "QUESTION_ENDS_LEASE",
+        "RELEASED_SIZE_CACHED",
+        "LENGTH_SYNCED_AHEAD"
+      })
+  void watchedSeedsReach(RareBranch mark) {
+    Seeds.of(Workload.WATCHED_FILES).assertReach(mark);
+  }
+
   @Test
   void rottingDiskFindsAMissingVote() {
     Seeds.of(Workload.AGED_FILE)

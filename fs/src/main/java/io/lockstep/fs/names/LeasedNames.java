@@ -56,6 +56,9 @@ public final class LeasedNames {
     /** Lookups since the last listing that a listing would have spared. */
     private int misses;
 
+    /** The file whose dropped attributes were missed last. A listing would not keep them longer. */
+    private long lastMissed;
+
     private @Nullable Attributes own;
 
     private Directory(long inode, CachedEntries entries) {
@@ -237,8 +240,12 @@ public final class LeasedNames {
   /** Counts a lookup that has to go to the master. True if a page is worth its cost now. */
   boolean onMiss(Directory directory, ByteString name) {
     CachedEntries entries = directory.entries;
-    if (entries.isDescribed(name) && !isDropped(entries.get(name))) {
-      return false;
+    if (entries.isDescribed(name)) {
+      long inode = entries.get(name);
+      if (!isDropped(inode) || inode == directory.lastMissed) {
+        return false;
+      }
+      directory.lastMissed = inode;
     }
     directory.misses++;
     int pageEntries = Math.min(entries.count(), CachedEntries.PAGE_ENTRIES_MAX);

@@ -82,6 +82,7 @@ public final class Locks {
       long handle, LockSpec spec, LockAction action, boolean blocking, Consumer<ErrorCode> done)
       throws Outcome {
     files.checkLocks(handle);
+    files.get(handle).content().onFileLock();
     return locks.set(spec, action, blocking, handle, done);
   }
 

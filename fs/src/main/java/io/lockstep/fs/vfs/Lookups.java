@@ -14,6 +14,7 @@ import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.ReadDirectory;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.Reply;
@@ -157,6 +158,9 @@ final class Lookups {
     Replies.orThrow(reply);
     if (!found) {
       throw new Outcome(ErrorCode.NOT_FOUND, "no such name");
+    }
+    if (reply.getWalk().getFound(0).getType() == FileType.REGULAR) {
+      names.inUse().onFileFetched(parent, master.clock().nowNs());
     }
     return reply.getWalk().getFound(0);
   }

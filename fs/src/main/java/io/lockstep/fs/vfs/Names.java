@@ -267,7 +267,7 @@ public final class Names implements SessionEvents {
     long directory = recall.getDirectory();
     ReleaseNames.Builder answer = ReleaseNames.newBuilder();
     if (recall.getNotice() != 0
-        && inUse.contains(directory, clock.nowNs())
+        && inUse.keepsLease(directory, recall.getChanged(), clock.nowNs())
         && cache.tryForget(directory, recall.getChanged())) {
       answer.addKept(recall.toBuilder().clearChanged());
     } else {

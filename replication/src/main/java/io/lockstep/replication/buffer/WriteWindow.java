@@ -40,6 +40,16 @@ public final class WriteWindow {
     return room;
   }
 
+  /** Whether the buffer has as many bytes as fit into one request. */
+  public boolean fillsRequest() {
+    lock.lock();
+    try {
+      return bufferedBytes >= Limits.PAYLOAD_BYTES_MAX;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Only a stream is held back. Scattered writes wait in the buffer to be sent together. */
   public void onBuffered(Written write) {
     lock.lock();

@@ -45,6 +45,9 @@ public interface FileContent {
   /** Announces a descriptor that may write, also through a mapping. */
   default void onOpenedToWrite() {}
 
+  /** Internal. A program locks or unlocks the file. */
+  default void onFileLock() {}
+
   /**
    * Runs a task, which must not block, when the present lease ends. Runs it at once if there is no
    * lease, or if another task waits for that already.

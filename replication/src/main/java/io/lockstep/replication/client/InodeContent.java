@@ -123,6 +123,11 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public void onFileLock() {
+    file.lease().busy().onFileLock();
+  }
+
+  @Override
   public void onOpenedToWrite() {
     file.pages().kept().onOpenedToWrite();
   }

@@ -1,5 +1,6 @@
 package io.lockstep.replication.client;
 
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.leases.PiggybackedLeases;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.FileWrites;
@@ -100,6 +101,8 @@ record LeasePushes(
     FileWrites file = files.apply(query.getInode());
     if (file == null) {
       reply.run();
+    } else if (isUnused(file) && file.lease().tryHandOver(own(file, query.getLease()))) {
+      RareBranch.QUESTION_ENDS_LEASE.reach();
     } else if (!file.lease().suspension().isSuspended()) {
       file.lease().demand().onQuery(own(file, query.getLease()), session.nowNs());
       if (file.lease().isRestless()) {
@@ -121,6 +124,14 @@ record LeasePushes(
             }
           });
     }
+  }
+
+  /** The release of a large file would make the question wait for syncs of its segments (P26). */
+  private boolean isUnused(FileWrites file) {
+    return !open.test(file.buffer().inode())
+        && !file.isUnleased()
+        && !file.lease().isSegment()
+        && !file.piece().isPiece();
   }
 
   /** Sends a message that may get lost: lockd repeats its questions. */

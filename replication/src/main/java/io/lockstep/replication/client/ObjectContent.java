@@ -213,7 +213,7 @@ final class ObjectContent implements Piece, Allocation.Content {
       if (written != null) {
         session.counters().add(Counters.Phase.BUFFERED_WRITES);
         budget.give(file.lease().budgetShare(), length - written.grownBytes());
-        window.onBuffered(written);
+        file.writeBack().onBuffered(written);
         if (written.requestReady()) {
           file.onRequestReady();
         }

@@ -54,6 +54,10 @@ public final class Demand {
     sinceNs = null;
   }
 
+  boolean isRecalled(long held) {
+    return recalled && held == lease;
+  }
+
   boolean hasWaited(long held, long nowNs, long waitNs) {
     return held == lease && sinceNs != null && nowNs - sinceNs >= waitNs;
   }

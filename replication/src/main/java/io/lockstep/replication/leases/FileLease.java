@@ -51,7 +51,7 @@ public final class FileLease implements LeaseChannel.Holder {
   private final EagerLock lock;
   private final IdleLease idle;
   private final WriteTurns turns;
-  private final CatchUp catchUp = new CatchUp();
+  private final BusyLease busy;
   private final Demand demand = new Demand();
   private final LeaseOperations ops;
   private final ArrayDeque<Supplier<List<LockEffect>>> events = new ArrayDeque<>();
@@ -96,6 +96,7 @@ public final class FileLease implements LeaseChannel.Holder {
     this.pages = pages;
     this.ops = new LeaseOperations(pages);
     this.lock = new EagerLock(leaseBase, hooks.rules());
+    this.busy = new BusyLease(session, pages);
     this.idle = new IdleLease(session);
     this.outages =
         new LeaseOutages(
@@ -164,6 +165,11 @@ public final class FileLease implements LeaseChannel.Holder {
 
   public Demand demand() {
     return demand;
+  }
+
+  /** Internal. By any thread. */
+  public BusyLease busy() {
+    return busy;
   }
 
   public IdleLease idle() {
@@ -303,6 +309,9 @@ public final class FileLease implements LeaseChannel.Holder {
     if (suspension.isSuspended()) {
       pages.begins(op);
     }
+    if (op.kind != Kind.HOLD) {
+      busy.onTransferEnds();
+    }
     ops.remove(op.tx);
     event(() -> lock.onDone(op.tx, result));
     if (result == Result.LEASE_LOST) {
@@ -397,7 +406,12 @@ public final class FileLease implements LeaseChannel.Holder {
           List<LockEffect> effects =
               lock.onGranted(lease, Convert.token(grant.getToken()), grant.getEpoch());
           if (awaited) {
-            catchUp.onGranted(lock.held(), grant.getAttributes().getSize(), session.nowNs());
+            busy.onGranted();
+            event(
+                () -> {
+                  busy.afterGrant();
+                  return List.of();
+                });
             grantedEpoch = grant.getEpoch();
             user.onGranted(grant.getAttributes(), lock.token(), lock.held() == Mode.EXCLUSIVE);
             suspension.onGranted(lease, lock.held(), grant);
@@ -432,6 +446,7 @@ public final class FileLease implements LeaseChannel.Holder {
   public void onReleased(long atLockd) {
     long lease = suspension.fromLockd(atLockd);
     turns.onReleased();
+    busy.onReleased(demand.isRecalled(lease));
     boolean ends = endsOwnership(lease);
     if (ends) {
       user.onReleased();
@@ -457,10 +472,25 @@ public final class FileLease implements LeaseChannel.Holder {
     if (isRestless()) {
       user.onArrived();
     }
-    long delayNs = catchUp.delayNs(lease, session.nowNs());
-    if (delayNs > 0 && hooks.coherence().letsReaderCatchUp()) {
-      session.schedule(delayNs, () -> onRecall(lease, now));
-      return true;
+    boolean mayWait = !now && !segment && (isHeldAs(lease) || isAsked(lease));
+    if (!mayWait || !busy.tryDelay(lease, isHeldAs(lease), () -> recall(lease, false))) {
+      recall(lease, now);
+    }
+    return true;
+  }
+
+  /**
+   * Internal. Another mount has asked for the size of this closed file, and will probably open it
+   * next. Returns true if the release of the lease will answer that question (P42).
+   */
+  public boolean tryHandOver(long lease) {
+    return isHeldAs(lease) && !busy.tryKeep(lease) && onRecall(lease, false);
+  }
+
+  private void recall(long lease, boolean now) {
+    busy.end(lease);
+    if (!lock.knows(lease)) {
+      return;
     }
     session.counters().add(Counters.Phase.RECALLS);
     if (now) {
@@ -471,7 +501,6 @@ public final class FileLease implements LeaseChannel.Holder {
       user.tellMaster(told -> {});
     }
     pages.dropFirst(() -> event(() -> lock.onRecall(lease, now)));
-    return true;
   }
 
   @Override
@@ -496,6 +525,10 @@ public final class FileLease implements LeaseChannel.Holder {
       return null;
     }
     return messages().reclaimItem(Convert.message(lock.token()), grantedEpoch);
+  }
+
+  private boolean isHeldAs(long lease) {
+    return isHeld() && lock.heldLease() == lease;
   }
 
   private boolean isHeld() {
@@ -623,7 +656,7 @@ public final class FileLease implements LeaseChannel.Holder {
     } else if (effect instanceof LockEffect.Fail fail) {
       ops.fail(fail.tx(), fail.code());
     } else if (effect instanceof LockEffect.SendAcquire acquire) {
-      catchUp.onAsked(acquire.lease(), acquire.mode(), session.nowNs());
+      busy.onAsked(acquire.lease(), acquire.mode());
       lockd.acquire(this, acquire.lease(), acquire.mode());
     } else if (effect instanceof LockEffect.SendRelease release) {
       onSendRelease(release);
@@ -649,6 +682,9 @@ public final class FileLease implements LeaseChannel.Holder {
     }
     if (ops.size() == 1 && op.kind != Kind.READ) {
       suspension.noteProgress();
+    }
+    if (op.kind != Kind.HOLD) {
+      busy.onTransferBegins();
     }
     op.running = true;
     pages.begins(op);
@@ -683,6 +719,9 @@ public final class FileLease implements LeaseChannel.Holder {
         && release.clean()
         && lock.held() == Mode.EXCLUSIVE) {
       unreleased = release.lease();
+      if (demand.isRecalled(unreleased)) {
+        user.onHandingOver();
+      }
     }
     endReadable();
     if (!release.clean()) {

@@ -33,6 +33,9 @@ public interface LeaseUser {
   /** The lease will end unclean: the members settle on a size. */
   void onUncleanEnd();
 
+  /** The members have all writes, and another session waits for the exclusive lease to end. */
+  default void onHandingOver() {}
+
   /** No operation runs under the lease any more. Its release waits for {@code then}. */
   default void beforeRelease(Runnable then) {
     then.run();

@@ -81,6 +81,16 @@ public final class Transactions {
         done -> then.run());
   }
 
+  /** Internal. Has the members begin a sync of this object. Nothing relies on its outcome. */
+  public void syncAhead(FileId file) {
+    SyncObjects.Builder sync = SyncObjects.newBuilder().setSet(file.set()).addInodes(file.inode());
+    runAt(
+        file.set(),
+        config(file.set()).epoch(),
+        (epoch, absent) -> Request.newBuilder().setSyncObjects(sync.setEpoch(epoch)).build(),
+        done -> {});
+  }
+
   /** By any thread. The newest known configuration of a set. */
   public SetConfig config(long set) {
     return members.configs().view(set).config();

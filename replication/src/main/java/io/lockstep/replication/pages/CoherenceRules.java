@@ -211,7 +211,10 @@ public class CoherenceRules {
     return !writable && setUnbroken;
   }
 
-  /** Whether a reader that chases the end of a growing file may answer a recall late (P20). */
+  /**
+   * @deprecated Decides nothing. Any busy mount may answer a recall late (P42).
+   */
+  @Deprecated
   public boolean letsReaderCatchUp() {
     return true;
   }

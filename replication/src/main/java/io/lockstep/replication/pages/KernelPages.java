@@ -85,6 +85,11 @@ public final class KernelPages {
     uses.incrementAndGet();
   }
 
+  /** Internal. Rises with each read and write of a caller. */
+  public long uses() {
+    return uses.get();
+  }
+
   /** An operation begins under the lease. If it had waited, its pages now count like all others. */
   public void begins(Object waiter) {
     if (waiters.remove(waiter)) {

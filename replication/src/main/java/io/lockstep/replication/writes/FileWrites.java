@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.eagerlock.Result;
@@ -69,6 +70,9 @@ public final class FileWrites implements LeaseUser {
 
   /** Calls that wait in {@link #syncTimes}, and would fail if the lease were lost (P33). */
   private int timeSyncs;
+
+  /** The length of the object when the latest lease began. */
+  private long grantedSize;
 
   /**
    * @param busy the files that have operations: this one adds itself
@@ -270,6 +274,7 @@ public final class FileWrites implements LeaseUser {
     Attributes attributes = Layouts.ofObject(whole);
     setuid = Inodes.hasSetId(attributes.getMode());
     capability = !attributes.getCapability().isEmpty();
+    grantedSize = attributes.getSize();
     cycles.durable().onGranted();
     if (unleased == null || buffer.isSizeLeftToMembers()) {
       buffer.granted(attributes, token, exclusive);
@@ -376,6 +381,15 @@ public final class FileWrites implements LeaseUser {
     }
     buffer.leaveSizeToMembers();
     piece().onUncleanEnd();
+  }
+
+  /** The next writer would wait for this sync (I15). Now it runs beside the size report. */
+  @Override
+  public void onHandingOver() {
+    if (buffer.receivedSize() != grantedSize && cycles.durable().hasUnsynced()) {
+      RareBranch.LENGTH_SYNCED_AHEAD.reach();
+      shared.transactions().syncAhead(lease.file());
+    }
   }
 
   @Override

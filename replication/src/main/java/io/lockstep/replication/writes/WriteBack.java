@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * BufferOwnership} owns the lease. That hold ends when the buffer has stayed empty, or when the
  * lease is needed elsewhere.
  *
- * <p>Confined to the replication agent, but for {@link #notePending} and {@link #window}.
+ * <p>Confined to the replication agent, but for what says otherwise.
  */
 public final class WriteBack {
   /** Hears of a small file that was sent in one piece. Called on the agent. */
@@ -120,6 +120,17 @@ public final class WriteBack {
   /** Internal. By any thread. */
   public WriteWindow window() {
     return window;
+  }
+
+  /**
+   * Internal. By any thread. Other mounts will wait for all that is buffered during a delayed
+   * recall, so the writer must not get far ahead of the members (P42).
+   */
+  public void onBuffered(Written written) {
+    window.onBuffered(written);
+    if (lease.busy().isRecallDelayed() && window.fillsRequest()) {
+      session.run(this::end);
+    }
   }
 
   boolean isIdle() {
@@ -276,7 +287,7 @@ public final class WriteBack {
     }
     session.counters().add(Counters.Phase.BUFFERED_WRITES);
     pages.begins(write);
-    window.onBuffered(written);
+    onBuffered(written);
     budget.give(lease.budgetShare(), write.length() - written.grownBytes());
     write.writtenAt().complete(written.offset());
   }

@@ -78,6 +78,7 @@ public final class SimNetwork {
   private Weather weather = Weather.FINE;
   private Stalls stalls = Stalls.NONE;
   private boolean swallowsPushes;
+  private long latencyNs = BASE_NS;
 
   /**
    * @param lines makes the table that keeps the connections of a session in order, for each server
@@ -90,6 +91,11 @@ public final class SimNetwork {
 
   public void weather(Weather now) {
     weather = now;
+  }
+
+  /** From now on, each message takes at least this long. */
+  public void latencyNs(long oneWayNs) {
+    latencyNs = oneWayNs;
   }
 
   Weather weather() {
@@ -257,7 +263,7 @@ public final class SimNetwork {
   }
 
   long delayNs() {
-    long delayNs = BASE_NS + (long) (random.nextDouble() * weather.delayMaxNs());
+    long delayNs = latencyNs + (long) (random.nextDouble() * weather.delayMaxNs());
     boolean stalls = weather.stallNs() > 0 && random.nextDouble() < STALL_CHANCE;
     return stalls ? delayNs + (long) (random.nextDouble() * weather.stallNs()) : delayNs;
   }

@@ -3,39 +3,42 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.replication.pages.CoherenceRules;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests that the copy of a growing log ends, and that its writer goes on meanwhile (P20). */
-class CatchUpTest extends ReadersCase {
-  private static final int READS_MAX = 60;
+/** Tests that the copy of a growing log ends, and that its writer goes on meanwhile (P42). */
+class CatchUpTest extends SharingCase {
+  private static final int READS_MAX = 16;
 
   private boolean copying = true;
 
-  @ParameterizedTest(name = "mutant: {0}")
-  @ValueSource(booleans = {false, true})
-  void readerReachesTheEndAndNeitherStarves(boolean mutant) {
-    start(
-        !mutant
-            ? CoherenceRules.PRODUCTION
-            : new CoherenceRules() {
-              @Override
-              public boolean letsReaderCatchUp() {
-                return false;
-              }
-            });
-    long log = write(writer, root, "log", "first");
-    Supplier<Long> longestAppendNs = begin(writer, () -> append(log));
-    int reads = on(reader, () -> copy(log));
+  @ParameterizedTest(name = "round trip of {0} µs")
+  @ValueSource(longs = {300, 20_000, 200_000})
+  void readerReachesTheEndAndNeitherStarves(long roundTripUs) {
+    long roundTripNs = TimeUnit.MICROSECONDS.toNanos(roundTripUs);
+    start(2, roundTripNs);
+    Supplier<Long> longestAppendNs = begin(writer, () -> append(inode));
+
+    int reads = on(reader, () -> copy(inode));
     copying = false;
-    assertThat(reads == READS_MAX).as("still behind after %d reads", reads).isEqualTo(mutant);
-    assertThat(longestAppendNs.get()).isLessThan(TimeUnit.MILLISECONDS.toNanos(300));
+
+    assertThat(reads).isLessThan(READS_MAX);
+    assertThat(longestAppendNs.get()).isLessThan(150 * MS + 10 * roundTripNs);
+  }
+
+  @Test
+  void countingTheFirstReadAsHoldingTimeIsCaught() {
+    assertCaught(
+        Patch.of(HOLDING_TIME, "waitedNs + firstNs +", "waitedNs +"),
+        CatchUpTest::new,
+        test -> test.readerReachesTheEndAndNeitherStarves(200_000));
   }
 
   private long append(long log) throws Outcome {
@@ -55,7 +58,7 @@ class CatchUpTest extends ReadersCase {
     long handle = open(log, OpenMode.READ);
     long offset = 0;
     for (int reads = 0; reads < READS_MAX; reads++) {
-      int count = reader.vfs().files().read(handle, offset, ByteBuffer.allocate(8192));
+      int count = reader.vfs().files().read(handle, offset, ByteBuffer.allocate(128 << 10));
       if (count == 0) {
         return reads;
       }

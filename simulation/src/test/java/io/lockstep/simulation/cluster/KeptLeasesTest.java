@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.replication.pages.CoherenceRules;
+import io.lockstep.wire.message.Request.BodyCase;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -216,6 +217,7 @@ class KeptLeasesTest extends ReadersCase {
             });
     long file = write(writer, root, "f", "old");
     pass(3);
+    cluster.network().swallow(BodyCase.SYNC_OBJECTS);
     write(writer, root, "f", "old and lost");
     long handle = on(reader, () -> open(file, OpenMode.READ));
     assertThat(on(reader, () -> read(handle))).isEqualTo("old and lost");
@@ -225,6 +227,7 @@ class KeptLeasesTest extends ReadersCase {
     arrives = push -> !push.hasRecallLease();
     cluster.storages().forEach(StorageNode::killLosingUnsynced);
     cluster.storages().forEach(StorageNode::start);
+    cluster.network().deliver(BodyCase.SYNC_OBJECTS);
     pass(3);
     assertThat(on(reader, () -> reader.vfs().attributes(file)).getSize()).isEqualTo(3);
     assertThat(on(reader, () -> read(handle))).isEqualTo(mutant ? "old and lost" : "old");

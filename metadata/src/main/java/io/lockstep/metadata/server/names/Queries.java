@@ -3,6 +3,7 @@ package io.lockstep.metadata.server.names;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
+import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.catalogue.Catalogue;
@@ -198,8 +199,12 @@ public final class Queries {
         return;
       }
     }
-    reply = withGrant(reply, grant);
     Attributes file = last(reply);
+    if (work.settled == Settled.FILE && file != null && isReleased(request, file, before)) {
+      RareBranch.RELEASED_SIZE_CACHED.reach();
+      grant.setHeldElsewhere(false);
+    }
+    reply = withGrant(reply, grant);
     if (file == null || file.getType() != FileType.REGULAR) {
       work.then.accept(reply);
     } else if (work.settled != Settled.NONE && work.inode != file.getInode()) {
@@ -210,6 +215,16 @@ public final class Queries {
     } else {
       settle(work, file, reply, before);
     }
+  }
+
+  /**
+   * Whether the writer has gone, so that the asker may keep these attributes (P42). The log is
+   * checked last, because a writer reports before it releases.
+   */
+  private boolean isReleased(Request request, Attributes file, long before) {
+    return !file.hasLayout()
+        && !lockd.isHeldElsewhere(request.getSession(), file.getInode())
+        && applied.get() == before;
   }
 
   private void onReplaced(Work work) {

@@ -1,0 +1,161 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.Outcome;
+import io.lockstep.core.patch.Patch;
+import io.lockstep.fs.vfs.Files;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.metadata.server.names.Queries;
+import io.lockstep.replication.writes.FileWrites;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Holds what a program waits for when a closed file comes from another mount (P42). */
+class TurnStepsTest extends SharingCase {
+  private static final long ROUND_TRIP_NS = 4 * MS;
+  private static final int TURNS = 40;
+
+  /** These fill the caches, and do not count. */
+  private static final int FIRST_TURNS = 4;
+
+  private record Cost(long roundTrips, long entries, long flushes) {}
+
+  /** After the longer pause, a mount has forgotten the file, so its open brings the lease. */
+  @ParameterizedTest
+  @CsvSource({"0.2, 7", "0.8, 6"})
+  void append(double pauseSeconds, int roundTrips) {
+    assertCosts(roundTrips, turns(pauseSeconds, mount -> () -> appendLine(mount)));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0.001, 12", "0.2, 12", "0.8, 10"})
+  void phpSession(double pauseSeconds, int roundTrips) {
+    assertCosts(roundTrips, turns(pauseSeconds, mount -> () -> updateSession(mount)));
+  }
+
+  /** The rests keep the post-ops of earlier turns away, which would sync the length, too. */
+  @Test
+  void appendRightAfterAnotherWaitsForOneFlush() {
+    start(2, MS);
+    List<Cost> costs = new ArrayList<>();
+    for (int i = 0; i < 10; i++) {
+      on(writer, () -> appendLine(writer));
+      costs.add(on(reader, () -> cost(() -> appendLine(reader))));
+      pass(3);
+    }
+    assertThat(costs).filteredOn(cost -> cost.flushes == 1).hasSizeGreaterThan(7);
+  }
+
+  @Test
+  void programsThatWaitForEachOtherSeldomWaitForAHold() {
+    start(2, MS);
+    List<Long> handles =
+        cluster.mounts().stream().map(mount -> on(mount, () -> openByName(mount))).toList();
+    int slow = 0;
+    for (int i = 0; i < 200; i++) {
+      Files files = mount(i).vfs().files();
+      long handle = handles.get(i % 2);
+      Call<?> write = () -> files.write(handle, 0, ByteBuffer.allocate(1), true);
+      slow += on(mount(i), () -> durationNs(write)) > 10 * MS ? 1 : 0;
+    }
+    assertThat(slow).isBetween(1, 25);
+  }
+
+  @Test
+  void statLeavesAnOpenFileWithItsWriterAndIsNotCached() {
+    start(2, MS);
+    long handle = on(writer, () -> openByName(writer));
+    for (int size = 10; size < 13; size++) {
+      ByteBuffer bytes = ByteBuffer.allocate(size);
+      on(writer, () -> writer.vfs().files().write(handle, 0, bytes, false));
+      on(reader, () -> open(inode, OpenMode.READ));
+      assertThat(on(reader, () -> reader.vfs().lookup(root, NAME)).getSize()).isEqualTo(size);
+    }
+  }
+
+  static Stream<Patch> slowerAppends() {
+    return Stream.of(
+        Patch.of("io.lockstep.replication.client.LeasePushes", "(isUnused(file) &&", "(false &&"),
+        Patch.of(Queries.class, "grant.setHeldElsewhere(false);", ""));
+  }
+
+  @ParameterizedTest
+  @MethodSource("slowerAppends")
+  void slowerAppendIsCaught(Patch mutant) {
+    assertCaught(mutant, TurnStepsTest::new, test -> test.append(0.2, 7));
+  }
+
+  @Test
+  void leavingTheSyncToTheNextWriterIsCaught() {
+    assertCaught(
+        Patch.of(FileWrites.class, "buffer.receivedSize() != grantedSize", "false"),
+        TurnStepsTest::new,
+        TurnStepsTest::appendRightAfterAnotherWaitsForOneFlush);
+  }
+
+  @Test
+  void releasingTheDirectoryForEachWriterIsCaught() {
+    assertCaught(
+        Patch.of("io.lockstep.fs.vfs.DirectoriesInUse", "(onlyFiles &&", "(false &&"),
+        TurnStepsTest::new,
+        test -> test.phpSession(0.001, 12));
+  }
+
+  @Test
+  void holdingALockedFileIsCaught() {
+    assertCaught(
+        Patch.of(BUSY_LEASE, "locked = true;", ""),
+        TurnStepsTest::new,
+        test -> test.phpSession(0.001, 12));
+  }
+
+  @Test
+  void holdingInVainEachTimeIsCaught() {
+    assertCaught(
+        Patch.of(HOLDING_TIME, "soon && skips == 0", "soon"),
+        TurnStepsTest::new,
+        TurnStepsTest::programsThatWaitForEachOtherSeldomWaitForAHold);
+  }
+
+  @Test
+  void cachingTheSizeOfAHeldFileIsCaught() {
+    assertCaught(
+        Patch.of(
+            Queries.class, "!lockd.isHeldElsewhere(request.getSession(), file.getInode())", "true"),
+        TurnStepsTest::new,
+        TurnStepsTest::statLeavesAnOpenFileWithItsWriterAndIsNotCached);
+  }
+
+  /** Stamps and post-ops run on timers, and add a step to a few turns. */
+  private static void assertCosts(int roundTrips, List<Cost> turns) {
+    assertThat(turns).filteredOn(cost -> cost.roundTrips > roundTrips).hasSizeLessThan(3);
+    assertThat(turns)
+        .filteredOn(cost -> cost.entries == 1 && cost.flushes == 1)
+        .hasSizeGreaterThan(turns.size() * 2 / 3);
+  }
+
+  private List<Cost> turns(double pauseSeconds, Function<MountNode, Call<?>> turn) {
+    start(3, ROUND_TRIP_NS);
+    List<Cost> costs = new ArrayList<>();
+    for (int i = 0; i < TURNS; i++) {
+      Call<?> call = turn.apply(mount(i));
+      costs.add(on(mount(i), () -> cost(call)));
+      pass(pauseSeconds);
+    }
+    return costs.subList(FIRST_TURNS, TURNS);
+  }
+
+  private Cost cost(Call<?> call) throws Outcome {
+    long before = entries();
+    awaitedFlushes = 0;
+    return new Cost(durationNs(call) / ROUND_TRIP_NS, entries() - before, awaitedFlushes);
+  }
+}
