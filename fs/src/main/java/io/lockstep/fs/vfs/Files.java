@@ -353,7 +353,9 @@ public final class Files {
   public void flush(long handle) throws Outcome {
     OpenFile file = handles.get(handle);
     OperationLog.phase("content");
-    if (!behind.tryCloseEarly(file)) {
+    // rsync reopens each new file for its chmod. Waiting for the bytes would cost a log entry.
+    boolean readsNewFile = !file.mode().write() && file.content().isUnleased();
+    if (!readsNewFile && !behind.tryCloseEarly(file)) {
       file.content().flush(file.descriptor());
     }
   }

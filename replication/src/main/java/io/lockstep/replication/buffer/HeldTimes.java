@@ -137,6 +137,8 @@ final class HeldTimes {
     noteChoice(times);
     if (times.hasMtime() || times.getMtimeNow()) {
       mtime = times.getMtimeNow() ? now : Timestamps.inRange(times.getMtime());
+    } else if (times.hasSize()) {
+      mtime = now;
     }
     if (times.hasAtime() || times.getAtimeNow()) {
       atime = times.getAtimeNow() ? now : Timestamps.inRange(times.getAtime());

@@ -173,12 +173,12 @@ public final class WriteBuffer {
 
   /**
    * Sets times (utimens) if the buffer is open. The master gets them with the size, before the
-   * lease is released. Returns false if the buffer is closed.
+   * lease is released. Returns false if the buffer is closed, or the request names another size.
    */
   public boolean trySetTimes(SetAttributes set, long wallTimeNs) {
     lock.lock();
     try {
-      if (!open || sizeLeftToMembers) {
+      if (!open || sizeLeftToMembers || (set.hasSize() && set.getSize() != size)) {
         return false;
       }
       nextVersion();

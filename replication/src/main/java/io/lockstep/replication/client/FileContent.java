@@ -146,8 +146,8 @@ public interface FileContent {
 
   /**
    * Sets times without a message to the master. This works while the mount is writing the file,
-   * because it then keeps size and times itself. Never blocks. If it returns false, the caller must
-   * use {@link #setAttributes}.
+   * because it then keeps size and times itself. For a new file, the request may also name the
+   * present size. Never blocks. If it returns false, the caller must use {@link #setAttributes}.
    */
   default boolean trySetTimes(SetAttributes request) {
     return false;
@@ -171,6 +171,11 @@ public interface FileContent {
    * close(2), unless that uses {@link #beginFlush}.
    */
   void flush(Descriptor descriptor) throws Outcome;
+
+  /** Internal. Whether this is a new file whose bytes wait for its first lease (P18). */
+  default boolean isUnleased() {
+    return false;
+  }
 
   /**
    * As {@link #flush}, but need not wait. The result says later whether the members have received

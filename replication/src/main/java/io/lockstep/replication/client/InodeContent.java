@@ -133,6 +133,11 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public boolean isUnleased() {
+    return file.isUnleased();
+  }
+
+  @Override
   public void atLeaseEnd(Runnable task) {
     file.atLeaseEnd(task);
   }
@@ -396,7 +401,7 @@ final class InodeContent implements FileContent {
   @Override
   public boolean trySetTimes(SetAttributes request) {
     boolean more =
-        request.hasSize()
+        (request.hasSize() && !isSameSizeATouch())
             || request.hasMode()
             || request.hasUid()
             || request.hasGid()
@@ -415,6 +420,14 @@ final class InodeContent implements FileContent {
       session.run(file.writeBack()::flushAll);
     }
     return set;
+  }
+
+  /**
+   * Whether a truncation to the present size changes only the times (P18). After the first lease,
+   * the members may have reserved space behind the end, or bytes that a power cut has brought back.
+   */
+  private boolean isSameSizeATouch() {
+    return file.isUnleased() && !file.mayHaveSetuid();
   }
 
   @Override
