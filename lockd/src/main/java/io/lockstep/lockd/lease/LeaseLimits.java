@@ -43,7 +43,7 @@ public record LeaseLimits(
    */
   private static final int HEAP_BYTES_PER_LEASE = 3_072;
 
-  /** More than all mounts together keep without using them, or others would wait for ever. */
+  /** The limit of a master with a small heap. */
   private static final int LEASES_MIN = 65_536;
 
   public LeaseLimits {

@@ -1,7 +1,9 @@
 package io.lockstep.lockd.server;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Times;
 import io.lockstep.core.Token;
+import io.lockstep.lockd.lease.LeaseLimits;
 import io.lockstep.wire.message.ChangedEntries;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
@@ -21,6 +23,11 @@ import org.jspecify.annotations.Nullable;
  * It must not block.
  */
 public interface Lockd {
+  /** Internal. How many leases on files it grants at most. */
+  default int leasesMax() {
+    return LeaseLimits.of(Times.DEFAULT).leasesMax();
+  }
+
   // ---- terms and sessions; called on the master agent
 
   /**

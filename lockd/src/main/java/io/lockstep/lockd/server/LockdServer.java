@@ -102,6 +102,11 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
     this.admin = new AdminService(leases, directories, fileLocks, outbox, names, counters, agent);
   }
 
+  @Override
+  public int leasesMax() {
+    return limits.leasesMax();
+  }
+
   // ---- terms. They begin and end in the order of these calls, and before later calls take effect:
   // timers keep their order, and run before the inbox.
 

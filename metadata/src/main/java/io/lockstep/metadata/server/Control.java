@@ -227,7 +227,10 @@ final class Control {
                     .setLevel(context.level())
                     .setGrowth(lead.growth.terms(sessions.volume(session)))
                     .setLeaseBudget(
-                        context.level() < FeatureLevel.SECOND ? 0 : openTable.leaseBudget())
+                        context.level() < FeatureLevel.SECOND
+                            ? 0
+                            : openTable.leaseBudget(
+                                session, peer.level(), lead.lasting.lockd().leasesMax()))
                     .setTenure(sessions.tenure(session))
                     .setWantsOpenInodes(!openTable.isComplete(session))
                     .setLockdTerm(lead.lasting.lockdTerm().getAsLong())

@@ -618,7 +618,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   @Override
   public void onLeaseBudget(int leases) {
-    session.onLeaseBudget(leases);
+    session.onLeaseBudget(Math.min(leases, IdleLease.keptMax(Runtime.getRuntime().maxMemory())));
   }
 
   @Override

@@ -14,6 +14,12 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the replication agent, but for what says otherwise.
  */
 public final class IdleLease {
+  /** A kept file takes up to 8 KiB with its name, so all of them fill a third of the heap. */
+  private static final int HEAP_BYTES_PER_LEASE = 24 << 10;
+
+  /** A new lockd must hear of all leases within its grace period. These take 256 round trips. */
+  private static final int REPORTED_MAX = 1 << 17;
+
   private final MountSession session;
 
   /** When a caller's thread last read under the lease. The eager lock does not see such reads. */
@@ -28,6 +34,11 @@ public final class IdleLease {
   IdleLease(MountSession session) {
     this.session = session;
     this.lastReadNs = session.nowNs();
+  }
+
+  /** Internal. By any thread. How many leases a mount with this heap keeps at most. */
+  public static int keptMax(long heapBytes) {
+    return (int) Math.min(REPORTED_MAX, heapBytes / HEAP_BYTES_PER_LEASE);
   }
 
   /** By any thread. */

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.sessions;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.FeatureLevel;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -20,10 +21,8 @@ import java.util.stream.Collectors;
  * <p>Guarded by its own lock.
  */
 public final class OpenTable {
-  /** Unused leases of one mount, and of all. They bound the heap there and here. */
-  private static final int MOUNT_LEASES_MAX = 8_192;
-
-  private static final int ALL_LEASES_MAX = 49_152;
+  /** Mounts before version 0.5 keep as many leases as they may, whatever their heap. */
+  private static final int OLD_MOUNT_LEASES_MAX = 8_192;
 
   private static final class Session {
     final Set<Long> inodes = new HashSet<>();
@@ -315,11 +314,23 @@ public final class OpenTable {
     }
   }
 
-  /** How many files each session may keep open and leased without using them (P20). */
-  public int leaseBudget() {
+  /**
+   * How many files a session may keep open and leased without using them (P20): an equal share, or
+   * all that the others leave. Three eighths of lockd's limit remain for files that are in use.
+   *
+   * @param level the highest feature level that its mount knows
+   */
+  public int leaseBudget(long id, int level, int leasesMax) {
+    int keptMax = leasesMax / 8 * 5;
     lock.lock();
     try {
-      return Math.min(MOUNT_LEASES_MAX, ALL_LEASES_MAX / Math.max(1, sessions.size()));
+      Session own = sessions.get(id);
+      long ofOthers = 0;
+      for (Session session : sessions.values()) {
+        ofOthers += session == own ? 0 : session.inodes.size();
+      }
+      int budget = (int) Math.max(keptMax / Math.max(1, sessions.size()), keptMax - ofOthers);
+      return level < FeatureLevel.FIFTH ? Math.min(budget, OLD_MOUNT_LEASES_MAX) : budget;
     } finally {
       lock.unlock();
     }

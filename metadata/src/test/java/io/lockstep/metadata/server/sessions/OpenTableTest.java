@@ -2,7 +2,9 @@ package io.lockstep.metadata.server.sessions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.FeatureLevel;
 import java.util.List;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests what is kept for the session of a successor (P17). */
@@ -66,5 +68,22 @@ class OpenTableTest {
 
     assertThat(opened.tryCondemn(7)).isFalse();
     assertThat(opened.tryCondemn(8)).isTrue();
+  }
+
+  @Test
+  void sessionKeepsWhatTheOthersLeaveAndAtLeastItsShare() {
+    LongStream.rangeClosed(1, 10).forEach(table::add);
+    LongStream.range(0, 480).forEach(inode -> table.open(1, inode));
+    assertThat(table.leaseBudget(1, FeatureLevel.FIFTH, 800)).isEqualTo(500);
+    assertThat(table.leaseBudget(2, FeatureLevel.FIFTH, 800)).isEqualTo(50);
+    LongStream.range(0, 50).forEach(inode -> table.open(2, inode));
+    assertThat(table.leaseBudget(1, FeatureLevel.FIFTH, 800)).isEqualTo(450);
+    assertThat(table.leaseBudget(1, FeatureLevel.FIFTH, 8_000)).isEqualTo(4_950);
+  }
+
+  @Test
+  void mountThatIgnoresItsHeapGetsAFixedLimit() {
+    table.add(1);
+    assertThat(table.leaseBudget(1, FeatureLevel.FOURTH, 80_000)).isEqualTo(8_192);
   }
 }
