@@ -23,6 +23,16 @@ public interface Peer {
     return false;
   }
 
+  /** Internal. The same process through one of the {@link Lanes}. */
+  default Peer lane(int lane) {
+    return this;
+  }
+
+  /** Internal. Whether it is connected. If not, it begins to connect. */
+  default boolean tryOpen() {
+    return true;
+  }
+
   /** Sends a request without payload. */
   default void call(Request request, long timeoutNs, ReplyHandler onReply) {
     call(request, Payload.EMPTY, timeoutNs, onReply);

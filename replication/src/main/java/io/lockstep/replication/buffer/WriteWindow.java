@@ -50,6 +50,16 @@ public final class WriteWindow {
     }
   }
 
+  /** The memory of the bytes that the members have not received. */
+  public long bufferedBytes() {
+    lock.lock();
+    try {
+      return bufferedBytes;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Only a stream is held back. Scattered writes wait in the buffer to be sent together. */
   public void onBuffered(Written write) {
     lock.lock();

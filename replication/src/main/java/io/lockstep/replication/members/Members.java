@@ -19,6 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -68,21 +69,16 @@ public final class Members {
    *
    * @param payload the caller keeps its own reference
    */
-  void call(
-      SetView view,
-      int member,
-      Request request,
-      Payload payload,
-      BiConsumer<Reply, Payload> onReply) {
-    long queueNs = readsAt(view, member).transfers().outstanding() * Transfers.TURN_NS;
+  void call(Route route, Request request, Payload payload, BiConsumer<Reply, Payload> onReply) {
+    long queueNs = readsAt(route.view, route.member).transfers().outstanding() * Transfers.TURN_NS;
     long timeoutNs = times.memberCallNs() + Math.min(queueNs, times.operationNs());
     call(
-        peer(view, member),
+        peer(route),
         request,
         payload,
         timeoutNs,
         () -> true,
-        counting(view, member, request.getReadObject().getLength(), onReply));
+        counting(route.view, route.member, request.getReadObject().getLength(), onReply));
   }
 
   /**
@@ -90,19 +86,47 @@ public final class Members {
    * call is repeated only if {@code mayRepeat} says so, on a thread of the transport.
    */
   void call(
-      SetView view,
-      int member,
+      Route route,
       Request request,
       Payload payload,
       BooleanSupplier mayRepeat,
       BiConsumer<Reply, Payload> onReply) {
     call(
-        peer(view, member),
+        peer(route),
         request,
         payload,
         configs.isPatient() ? PATIENCE_NS : times.operationNs(),
         mayRepeat,
-        counting(view, member, payload.sizeBytes(), onReply));
+        counting(route.view, route.member, payload.sizeBytes(), onReply));
+  }
+
+  /** The way of one call. {@code onEnded} must get the reply to its last try. */
+  record Route(SetView view, int member, int lane, Consumer<Reply> onEnded) {}
+
+  /** Chooses the lane of a call that carries so many bytes, in either direction. */
+  Route route(SetView view, int member, Request request, int bytes) {
+    LaneTable lanes = readsAt(view, member).lanes();
+    LaneTable.Ticket ticket =
+        lanes.enter(
+            changedInode(request),
+            bytes >= Transfers.BYTES_MIN && !isNear(view, member),
+            lane -> {
+              Peer peer = peer(view, member);
+              return peer != null && peer.lane(lane).tryOpen();
+            });
+    return new Route(
+        view, member, ticket.lane(), reply -> lanes.onEnded(ticket, Replies.code(reply)));
+  }
+
+  /** Reads, syncs and post-ops rely only on changes that have been answered. */
+  private static long changedInode(Request request) {
+    return switch (request.getBodyCase()) {
+      case PRE_OP -> request.getPreOp().getContext().getInode();
+      case WRITE_OBJECT -> request.getWriteObject().getContext().getInode();
+      case TRUNCATE_OBJECT -> request.getTruncateObject().getContext().getInode();
+      case ALLOCATE_OBJECT -> request.getAllocateObject().getContext().getInode();
+      default -> LaneTable.UNORDERED;
+    };
   }
 
   /** Counts a large call to another machine as a transfer, until the result gets its reply. */
@@ -218,6 +242,11 @@ public final class Members {
     return member == null || address.isEmpty() ? null : peers.daemon(address, member.daemon());
   }
 
+  private @Nullable Peer peer(Route route) {
+    Peer peer = peer(route.view, route.member);
+    return peer == null ? null : peer.lane(route.lane);
+  }
+
   private int load(SetView view, int member) {
     return readsAt(view, member).outstanding()
         + (isNear(view, member) ? 0 : FAR)
@@ -238,12 +267,17 @@ public final class Members {
     ReadLoad load = readsAt(view, member);
     boolean near = isNear(view, member);
     load.onSent(configs.nowNs());
+    int bytes = request.getReadObject().getLength();
+    for (ReadObject part : request.getReadObjects().getReadsList()) {
+      bytes += part.getLength();
+    }
+    Route route = route(view, member, request, bytes);
     call(
-        view,
-        member,
+        route,
         request,
         Payload.EMPTY,
         (reply, payload) -> {
+          route.onEnded.accept(reply);
           load.onEnded(configs.nowNs(), near);
           onReply.accept(reply, payload);
         });

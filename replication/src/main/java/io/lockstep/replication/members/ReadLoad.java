@@ -22,6 +22,7 @@ final class ReadLoad {
   static final int IDLE_MAX = 1024;
 
   private final Transfers transfers = new Transfers();
+  private final LaneTable lanes = new LaneTable();
   private int outstanding;
   private long silentSinceNs;
   private long avoidedUntilNs;
@@ -36,6 +37,10 @@ final class ReadLoad {
       table.values().removeIf(load -> load.isIdle(nowNs));
     }
     return table.computeIfAbsent(address, key -> new ReadLoad(nowNs));
+  }
+
+  LaneTable lanes() {
+    return lanes;
   }
 
   Transfers transfers() {
@@ -71,7 +76,7 @@ final class ReadLoad {
 
   /** Whether a new instance would give the same answers. */
   private synchronized boolean isIdle(long nowNs) {
-    return outstanding == 0 && transfers.outstanding() == 0 && keepsUp(nowNs);
+    return outstanding == 0 && transfers.outstanding() == 0 && lanes.isIdle() && keepsUp(nowNs);
   }
 
   private boolean isSlow(long nowNs) {

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 /**
  * Sends the requests of transactions to members, and the bytes of many small files in one {@link
  * WriteBundle}. Such a write waits for the tasks that are in the agent's inbox already, and never
- * for a timer. No request overtakes an earlier one to the same member.
+ * for a timer. No request overtakes an earlier one in the same lane.
  *
  * <p>A daemon of an older version refuses each bundle, and then gets its writes one by one. That is
  * a retry like any other: it needs a valid lease (P13).
@@ -32,8 +32,8 @@ final class WriteBundler {
 
   private static final int BUNDLE_BYTES = 256 << 10;
 
-  /** A member, as one configuration of its set shows it. */
-  private record Target(long set, long epoch, int member) {}
+  /** A lane to a member, as one configuration of its set shows it. */
+  private record Target(long set, long epoch, int member, int lane) {}
 
   /** The lease that a request needs. Any thread may ask whether it is suspended (P33). */
   record Lease(BooleanSupplier lost, BooleanSupplier suspended) {}
@@ -41,14 +41,12 @@ final class WriteBundler {
   private record Call(Request request, Payload payload, Lease lease, Consumer<Reply> onReply) {}
 
   private static final class Bundle {
-    final SetView view;
-    final int member;
+    final Members.Route route;
     final List<Call> calls = new ArrayList<>();
     int sizeBytes;
 
-    Bundle(SetView view, int member) {
-      this.view = view;
-      this.member = member;
+    Bundle(Members.Route route) {
+      this.route = route;
     }
   }
 
@@ -73,17 +71,18 @@ final class WriteBundler {
       Payload payload,
       Lease lease,
       Consumer<Reply> onReply) {
-    Call call = new Call(request, payload.retain(), lease, onReply);
+    Members.Route route = members.route(view, member, request, payload.sizeBytes());
+    Call call = new Call(request, payload.retain(), lease, route.onEnded().andThen(onReply));
     if (!mayShare(call)) {
       sendGathered();
-      sendAlone(view, member, call);
+      sendAlone(route, call);
       return;
     }
     if (gathered.isEmpty()) {
       session.run(this::sendGathered);
     }
-    Target target = new Target(view.config().set(), view.config().epoch(), member);
-    Bundle bundle = gathered.computeIfAbsent(target, absent -> new Bundle(view, member));
+    Target target = new Target(view.config().set(), view.config().epoch(), member, route.lane());
+    Bundle bundle = gathered.computeIfAbsent(target, absent -> new Bundle(route));
     bundle.calls.add(call);
     bundle.sizeBytes += payload.sizeBytes();
     if (bundle.calls.size() == WriteBundle.WRITES_MAX || bundle.sizeBytes >= BUNDLE_BYTES) {
@@ -110,7 +109,7 @@ final class WriteBundler {
 
   private void send(Bundle bundle) {
     if (bundle.calls.size() == 1) {
-      sendAlone(bundle.view, bundle.member, bundle.calls.get(0));
+      sendAlone(bundle.route, bundle.calls.get(0));
       return;
     }
     session.counters().add(Counters.Phase.BUNDLES);
@@ -127,7 +126,7 @@ final class WriteBundler {
                 () -> false,
                 () -> bundle.calls.stream().anyMatch(call -> call.lease.suspended.getAsBoolean())),
             reply -> onAnswered(bundle, reply));
-    sendAlone(bundle.view, bundle.member, whole);
+    sendAlone(bundle.route, whole);
   }
 
   private void onAnswered(Bundle bundle, Reply reply) {
@@ -136,7 +135,7 @@ final class WriteBundler {
     for (int i = 0; i < bundle.calls.size(); i++) {
       Call call = bundle.calls.get(i);
       if (unsupported && !call.lease.lost.getAsBoolean()) {
-        sendAlone(bundle.view, bundle.member, call);
+        sendAlone(bundle.route, call);
       } else {
         call.payload.release();
         call.onReply.accept(WriteBundle.replyTo(i, reply));
@@ -144,12 +143,11 @@ final class WriteBundler {
     }
   }
 
-  private void sendAlone(SetView view, int member, Call call) {
+  private void sendAlone(Members.Route route, Call call) {
     // A later renewal proves nothing: the lease of this write may have ended before it (P13).
     long leasedUntilNs = session.nowNs() + session.leaseLeftNs();
     members.call(
-        view,
-        member,
+        route,
         call.request,
         call.payload,
         () -> session.nowNs() - leasedUntilNs < 0 && !call.lease.suspended.getAsBoolean(),

@@ -14,8 +14,14 @@ final class FlushSlots {
 
   private static final long SMALL_BYTES = 32 << 10;
 
+  /** A flush of fewer bytes is no part of a stream. So many may be in flight without free slots. */
+  private static final long SHORT_BYTES = 128 << 10;
+
+  private static final int SHORT_FLUSHES_MAX = 8;
+
   private final Set<Runnable> waiting = new LinkedHashSet<>();
   private int free;
+  private int shortFlushes;
   private boolean serving;
 
   /**
@@ -38,13 +44,20 @@ final class FlushSlots {
     return true;
   }
 
+  /** Whether a file that has only these bytes to send may pass the streams that hold all slots. */
+  boolean mayPass(long bufferedBytes) {
+    return bufferedBytes < SHORT_BYTES && shortFlushes < SHORT_FLUSHES_MAX;
+  }
+
   void take(ExtentBatch flush) {
     free -= slots(flush);
+    shortFlushes += flush.capacity() < SHORT_BYTES ? 1 : 0;
   }
 
   /** The flush is done. */
   void give(ExtentBatch flush) {
     free += slots(flush);
+    shortFlushes -= flush.capacity() < SHORT_BYTES ? 1 : 0;
     if (serving) {
       // The loop below uses these slots. A flush that it has begun may have failed at once.
       return;

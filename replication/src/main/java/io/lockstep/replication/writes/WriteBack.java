@@ -379,7 +379,9 @@ public final class WriteBack {
       }
       return;
     }
-    while (hold != null && buffer.hasRipe(ripe) && slots.hasRoom(pump)) {
+    while (hold != null
+        && buffer.hasRipe(ripe)
+        && (slots.mayPass(window.bufferedBytes()) || slots.hasRoom(pump))) {
       ExtentBatch batch = buffer.takeNext(ripe);
       if (batch == null) {
         return;

@@ -17,6 +17,7 @@ import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.simulation.world.Fibers;
 import io.lockstep.simulation.world.SimHost;
+import io.lockstep.simulation.world.SimLanes;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
@@ -215,7 +216,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     master =
         new MasterSession(
             masters.addresses(),
-            variants.patient ? lapses.watching(peers) : peers,
+            new SimLanes(variants.patient ? lapses.watching(peers) : peers),
             host.newAgent("mount"),
             variants.patient ? threads.patient() : threads,
             random);

@@ -1,6 +1,7 @@
 package io.lockstep.simulation.world;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.wire.Lanes;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
@@ -69,11 +70,13 @@ final class SimPeers implements PeerDirectory {
   /** One server as this process knows it. */
   final class SimPeer implements Peer {
     private final String address;
+    private final int lane;
     private final Set<Call> waiting = new LinkedHashSet<>();
     private SimConnection current;
 
     SimPeer(String address) {
-      this.address = address;
+      this.address = SimLanes.server(address);
+      this.lane = SimLanes.lane(address);
     }
 
     @Override
@@ -90,7 +93,7 @@ final class SimPeers implements PeerDirectory {
     }
 
     void pump() {
-      long session = who.session().getAsLong();
+      long session = Lanes.session(who.session().getAsLong(), lane);
       if (current != null && current.session() != session) {
         SimConnection former = current;
         current = null;

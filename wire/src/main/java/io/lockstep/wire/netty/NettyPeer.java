@@ -2,6 +2,7 @@ package io.lockstep.wire.netty;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.wire.Lanes;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
@@ -17,6 +18,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,9 +31,12 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to its event loop, but for the reservations that are taken by callers.
  */
 final class NettyPeer implements Peer, ClientConnection.Owner {
+  private static final long OPEN_PAUSE_NS = TimeUnit.SECONDS.toNanos(1);
+
   private final ClientContext context;
   private final PeerTarget target;
   private final EventLoop loop;
+  private final Function<PeerTarget, Peer> others;
   private final AtomicInteger callsReserved = new AtomicInteger();
   private final AtomicLong bytesReserved = new AtomicLong();
 
@@ -43,7 +48,15 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
   /** Written by the event loop, read by callers. */
   private volatile boolean near;
 
-  NettyPeer(ClientContext context, PeerTarget target, EventLoop loop) {
+  /** Like {@link #near}. The current connection, once it has been welcomed. */
+  private volatile @Nullable ClientConnection welcomed;
+
+  /** Before this time, {@link #tryOpen} makes no further attempt. */
+  private volatile long nextOpenNs = System.nanoTime();
+
+  NettyPeer(
+      ClientContext context, PeerTarget target, EventLoop loop, Function<PeerTarget, Peer> others) {
+    this.others = others;
     this.context = context;
     this.target = target;
     this.loop = loop;
@@ -62,6 +75,7 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
   @Override
   public void onConnected(boolean here) {
     near = here;
+    welcomed = current;
   }
 
   @Override
@@ -75,6 +89,33 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
   }
 
   // ---- any thread
+
+  @Override
+  public Peer lane(int lane) {
+    return lane == target.lane() ? this : others.apply(new PeerTarget(address(), daemon(), lane));
+  }
+
+  private long session() {
+    return Lanes.session(context.options.session().getAsLong(), target.lane());
+  }
+
+  @Override
+  public boolean tryOpen() {
+    ClientConnection connection = welcomed;
+    if (connection != null && connection.session() == session()) {
+      return true;
+    }
+    long nowNs = System.nanoTime();
+    if (nowNs - nextOpenNs >= 0) {
+      nextOpenNs = nowNs + OPEN_PAUSE_NS;
+      try {
+        loop.execute(this::maybeConnect);
+      } catch (RejectedExecutionException e) {
+        // The connections of this process are closed.
+      }
+    }
+    return false;
+  }
 
   @Override
   public void call(Request request, Payload payload, long timeoutNs, ReplyHandler onReply) {
@@ -140,10 +181,11 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
   /** Connects first if there is no connection. */
   @Override
   public void pump() {
-    long session = context.options.session().getAsLong();
+    long session = session();
     if (current != null && current.session() != session) {
       ClientConnection former = current;
       current = null;
+      welcomed = null;
       former.retire();
     }
     if (waiting.isEmpty() || closed) {
@@ -162,6 +204,13 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
     }
     if (sent) {
       current.flush();
+    }
+  }
+
+  private void maybeConnect() {
+    pump(); // Retires the connection of a former session.
+    if (current == null && !closed) {
+      connect(session());
     }
   }
 
@@ -191,6 +240,7 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
     connections.remove(connection);
     if (connection == current) {
       current = null;
+      welcomed = null;
       failWaiting(reason);
     }
   }
@@ -232,6 +282,7 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
     if (current != null) {
       ClientConnection former = current;
       current = null;
+      welcomed = null;
       former.retire();
       pump();
     }

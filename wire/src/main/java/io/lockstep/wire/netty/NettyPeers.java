@@ -17,8 +17,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections of one process to servers, one per address. A connection is made when it is first
- * used, and again after it broke.
+ * The connections of one process to servers, one per address and lane. A connection is made when it
+ * is first used, and again after it broke.
  *
  * <p>Every call ends in exactly one reply. After a failed attempt to connect, the next call tries
  * again at once, so a caller that repeats its calls must pause in between. There must be one object
@@ -50,12 +50,12 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
 
   @Override
   public Peer peer(String address) {
-    return peer(new PeerTarget(address, null));
+    return peer(new PeerTarget(address, null, 0));
   }
 
   @Override
   public Peer daemon(String address, UUID id) {
-    return peer(new PeerTarget(address, id));
+    return peer(new PeerTarget(address, id, 0));
   }
 
   private Peer peer(PeerTarget target) {
@@ -66,7 +66,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
         return peer;
       }
       peers.values().removeIf(each -> each.refersTo(null));
-      NettyPeer made = new NettyPeer(context, target, loopFor(target));
+      NettyPeer made = new NettyPeer(context, target, loopFor(target), this::peer);
       if (peers.putIfAbsent(target, new WeakReference<>(made)) == null) {
         return made;
       }

@@ -8,5 +8,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param address host:port
  * @param daemon the storage daemon that must answer; null = anybody
+ * @param lane see {@link io.lockstep.wire.Lanes}
  */
-record PeerTarget(String address, @Nullable UUID daemon) {}
+record PeerTarget(String address, @Nullable UUID daemon, int lane) {}

@@ -235,4 +235,36 @@ class SessionConnectionsTest {
   private static Push recall(long inode) {
     return Push.newBuilder().setRecallLease(RecallLease.newBuilder().setInode(inode)).build();
   }
+
+  @Test
+  void lanesOfOneSessionDoNotReplaceEachOther() throws Exception {
+    NettyServer server = net.server(net.serverOptions(0, Role.STORAGE), keeping);
+    ClientOptions plain = net.clientOptions();
+    NettyPeers peers =
+        net.client(
+            new ClientOptions(
+                plain.identity(),
+                plain.credentials(),
+                () -> 7,
+                PushHandler.NONE,
+                plain.failures()));
+    Peer peer = peers.peer(Loopback.address(server));
+    var stream = Calls.async(peer, Loopback.ask(), 30 * Loopback.SECOND);
+    Responder held = nextAsked();
+
+    assertThat(peer.lane(1).tryOpen()).isFalse();
+    long deadlineNs = System.nanoTime() + 20 * Loopback.SECOND;
+    while (!peer.lane(1).tryOpen()) {
+      assertThat(deadlineNs - System.nanoTime()).isPositive();
+      Thread.sleep(10);
+    }
+    var small = Calls.async(peer.lane(1), Loopback.ask(), 10 * Loopback.SECOND);
+    Responder beside = nextAsked();
+    assertThat(beside.peer().connection()).isNotEqualTo(held.peer().connection());
+    beside.ok();
+    assertThat(small.get(10, TimeUnit.SECONDS).getCode()).isZero();
+    held.ok();
+    assertThat(stream.get(10, TimeUnit.SECONDS).getCode()).isZero();
+    assertThat(gone).isEmpty();
+  }
 }
