@@ -257,6 +257,7 @@ public final class MountClient {
     public void reportThrough(MasterClient client) {
       client.setOpenInodes(vfs::openInodes);
       client.setKeptInodes(vfs.files()::keptInodes);
+      client.setFileCounts(vfs.operations().byFile());
       client.setWaiting(MountClient.this::describeWaiting);
       client.setActivity(() -> Optional.of(Totals.sum(vfs.operations().totals().values())));
     }

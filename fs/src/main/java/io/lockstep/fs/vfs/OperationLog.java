@@ -4,6 +4,7 @@ import io.lockstep.core.Tally;
 import io.lockstep.core.Totals;
 import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.calls.KernelQueues;
+import io.lockstep.wire.master.FileCounts;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -116,6 +117,7 @@ public final class OperationLog {
       Tally tally = tallies.get(kind);
       kind = null;
       tally.onEnded(nowNs - startNs, ok);
+      byFile.add(inode, 1, 0, 0);
     }
   }
 
@@ -145,6 +147,8 @@ public final class OperationLog {
 
   private final KernelQueues pageQueues = new KernelQueues();
   private final KernelQueues inodeQueues = new KernelQueues();
+
+  private final FileCounts byFile = new FileCounts();
 
   /** Filled once, then only read. */
   private final Map<Kind, Tally> tallies = new EnumMap<>(Kind.class);
@@ -247,10 +251,16 @@ public final class OperationLog {
 
   public void onRead(long bytes) {
     tallies.get(Kind.READ).onRead(bytes);
+    byFile.add(servedInode(), 0, bytes, 0);
   }
 
   public void onWritten(long bytes) {
     tallies.get(Kind.WRITE).onWritten(bytes);
+    byFile.add(servedInode(), 0, 0, bytes);
+  }
+
+  public FileCounts byFile() {
+    return byFile;
   }
 
   /** The operations that have ended, by the name of their kind, like {@code getattr}. */

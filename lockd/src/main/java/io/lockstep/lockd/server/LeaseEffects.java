@@ -66,6 +66,8 @@ final class LeaseEffects {
 
   private volatile Token newestToken = Token.NONE;
 
+  private volatile GrantListener listener = (inode, session, exclusive) -> {};
+
   private boolean warned;
   private long warnedNs;
 
@@ -79,6 +81,11 @@ final class LeaseEffects {
     this.sizeOwners = sizeOwners;
     this.pushers = pushers;
     this.counters = counters;
+  }
+
+  /** Any thread may call this. */
+  void setListener(GrantListener grants) {
+    listener = grants;
   }
 
   void begin(long newTerm, LeaseTable newTable, Master newMaster) {
@@ -168,6 +175,7 @@ final class LeaseEffects {
 
   private void carryOut(LeaseEffect effect) {
     if (effect instanceof LeaseEffect.Grant it) {
+      listener.onGranted(it.inode(), it.session(), it.mode() == LeaseMode.EXCLUSIVE);
       counters.add("grants");
       grant(it);
     } else if (effect instanceof LeaseEffect.Refuse it) {

@@ -107,6 +107,11 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
     return limits.leasesMax();
   }
 
+  /** Any thread may call this. */
+  public void setGrantListener(GrantListener listener) {
+    outbox.setListener(listener);
+  }
+
   // ---- terms. They begin and end in the order of these calls, and before later calls take effect:
   // timers keep their order, and run before the inbox.
 

@@ -24,6 +24,7 @@ public final class MountActivity implements RequestHandler {
   private record Report(Activity activity, long heardNs) {}
 
   private final Map<Long, Report> bySession = new ConcurrentHashMap<>();
+  private final FileWatch files = new FileWatch();
   private final Clock clock;
 
   public MountActivity(Clock clock) {
@@ -43,6 +44,13 @@ public final class MountActivity implements RequestHandler {
       public void reply(Reply reply, Payload payload) {
         if (Replies.isOk(reply)) {
           keep(request.getSession(), request.getRenewSession().getActivity());
+          if (files.onRenewal(
+              request.getSession(), request.getRenewSession().getFiles(), clock.nowNs())) {
+            Reply.Builder wanting = reply.toBuilder();
+            wanting.getRenewSessionBuilder().setWantsFiles(true);
+            responder.reply(wanting.build(), payload);
+            return;
+          }
         }
         responder.reply(reply, payload);
       }
@@ -52,6 +60,13 @@ public final class MountActivity implements RequestHandler {
         return responder.peer();
       }
     };
+  }
+
+  /** Notes a lease on a file, if an operator watches which files change hands. */
+  public void onGranted(long inode, long session, boolean exclusive) {
+    if (files.isOn()) {
+      files.onGranted(new FileRanking.Grant(inode, session, exclusive, clock.nowNs()));
+    }
   }
 
   private void keep(long session, Activity sent) {
@@ -77,6 +92,9 @@ public final class MountActivity implements RequestHandler {
     payload.release();
     ListActivityReply.Builder rows = ListActivityReply.newBuilder();
     bySession.forEach((session, report) -> rows.putRows(session, report.activity()));
+    if (request.getListActivity().getFiles()) {
+      rows.setFiles(files.ask(clock.nowNs()));
+    }
     responder.reply(Reply.newBuilder().setListActivity(rows).build());
   }
 }

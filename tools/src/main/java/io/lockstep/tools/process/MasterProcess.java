@@ -124,6 +124,7 @@ public final class MasterProcess {
         lifetime.closes(new NettyPeers(ClientOptions.plain(identity, credentials, Fatal.INSTANCE)));
     peers.set(connections);
     MountActivity mounts = new MountActivity(SystemClock.INSTANCE);
+    lockd.setGrantListener(mounts::onGranted);
     RequestRouter.Builder routes =
         RequestRouter.builder().route(mounts, Set.of(BodyCase.LIST_ACTIVITY));
     LeaderGate gate = metadata.serving(lockd, routes);

@@ -9,6 +9,8 @@ import io.lockstep.core.Totals;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.identity.Permissions;
+import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Activity;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -55,6 +57,32 @@ class MountActivityTest implements Responder {
   private Map<Long, Activity> rows() {
     mounts.onRequest(Request.getDefaultInstance(), Payload.EMPTY, this);
     return last.getListActivity().getRowsMap();
+  }
+
+  @Test
+  void mountsCountByFileOnlyAfterAQuestionAndLearnNothingElse() {
+    assertThat(rows()).isEmpty();
+    renew(1, Totals.BUCKETS).ok();
+    Reply plain = last;
+    assertThat(plain.hasRenewSession()).isFalse();
+
+    Request.Builder question = Request.newBuilder();
+    question.getListActivityBuilder().setFiles(true);
+    mounts.onRequest(question.build(), Payload.EMPTY, this);
+    renew(1, Totals.BUCKETS).ok();
+    Reply.Builder wanting = plain.toBuilder();
+    wanting.getRenewSessionBuilder().setWantsFiles(true);
+    assertThat(last).isEqualTo(wanting.build());
+
+    nowNs += FileWatch.LIFE_NS + 1;
+    renew(1, Totals.BUCKETS).ok();
+    assertThat(last).isEqualTo(plain);
+  }
+
+  @Test
+  void onlyAdministratorsMayAskForFilesAndPaths() {
+    assertThat(Permissions.senders(Request.BodyCase.LIST_ACTIVITY)).containsOnly(Role.ADMIN);
+    assertThat(Permissions.senders(Request.BodyCase.FIND_PATHS)).containsOnly(Role.ADMIN);
   }
 
   @Test

@@ -84,6 +84,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private volatile Supplier<? extends Collection<Long>> openInodes = List::of;
   private volatile Supplier<Optional<Totals>> activity = Optional::empty;
   private volatile Supplier<Optional<MountWait>> waiting = Optional::empty;
+  private volatile FileCounts fileCounts = new FileCounts();
   private volatile IntSupplier keptInodes = () -> 0;
   private volatile BiPredicate<CompletableFuture<?>, Long> waits = MasterClient::await;
   private volatile @Nullable Succession succession;
@@ -165,6 +166,11 @@ public final class MasterClient implements Peer, AutoCloseable {
     waiting = calls;
   }
 
+  /** Sets the counts that renewals carry while the master wants them. */
+  public void setFileCounts(FileCounts counts) {
+    fileCounts = counts;
+  }
+
   /** Sets who counts the open inodes that no program has open (P20). */
   public void setKeptInodes(IntSupplier count) {
     keptInodes = count;
@@ -179,6 +185,7 @@ public final class MasterClient implements Peer, AutoCloseable {
     renewal.setKeptInodes(keptInodes.getAsInt()).setPatient(succession != null);
     activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
     waiting.get().ifPresent(calls -> renewal.getActivityBuilder().setWaiting(calls));
+    fileCounts.takeReport(way.nowNs()).ifPresent(renewal::setFiles);
   }
 
   /** The id of the session; 0 = none was opened yet. */
@@ -418,6 +425,7 @@ public final class MasterClient implements Peer, AutoCloseable {
     @Override
     public void onRenewed(long sentNs, RenewSessionReply reply) {
       level = Math.max(level, reply.getLevel());
+      fileCounts.setWanted(reply.getWantsFiles(), way.nowNs());
       way.leader().onMasters(reply.getMastersList());
       listeners.forEach(listener -> listener.onTenure(reply.getTenure()));
       listeners.forEach(listener -> listener.onLeaseBudget(reply.getLeaseBudget()));

@@ -1,0 +1,55 @@
+package io.lockstep.tools.cli.views;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.tools.cluster.FileNames;
+import io.lockstep.wire.message.Activity;
+import io.lockstep.wire.message.ListActivityReply;
+import io.lockstep.wire.message.SessionRow;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class FilesViewTest {
+  private final ListActivityReply.Builder reply =
+      ListActivityReply.newBuilder().putRows(1, Activity.getDefaultInstance());
+
+  private FilesView view() {
+    SessionRow mount =
+        SessionRow.newBuilder()
+            .setSession(1)
+            .setVolume("web")
+            .setHost("oak")
+            .setMountPoint("/mnt")
+            .build();
+    return FilesView.of(
+        reply.build(), List.of(mount), inode -> new FileNames.Name("", "/a\n\033[J"));
+  }
+
+  @Test
+  void olderMasterAndOlderMountAreNamed() {
+    assertThat(view()).isEqualTo(FilesView.OLD_MASTER);
+    reply.getFilesBuilder().setStarting(true);
+    assertThat(view()).isEqualTo(FilesView.STARTING);
+    reply.getFilesBuilder().setStarting(false);
+    assertThat(view().note()).contains("older than version 0.5", "oak:/mnt");
+    reply.getFilesBuilder().addReporting(1);
+    assertThat(view().note()).isEmpty();
+  }
+
+  @Test
+  void namesStayTextAndEndedSessionsAreLeftOut() {
+    reply
+        .getFilesBuilder()
+        .addBusiestBuilder()
+        .setOperations(2.5)
+        .setTurns(0.4)
+        .addSessions(9)
+        .addSessions(1);
+    StringWriter text = new StringWriter();
+    view().tables()[0].print(new PrintWriter(text));
+    assertThat(text.toString().replaceAll(" +", " "))
+        .endsWith("\nweb 3 0 B 0 B 0.4 /a\\x0a\\x1b[J oak:/mnt\n");
+  }
+}
