@@ -79,6 +79,17 @@ type Point = { atMs: number; read: number; written: number; p50Ms: number; p99Ms
 type EventsPage = { events: EventView[]; cut: boolean; problem: string };
 type EventView = { time: string; level: string; kind: string; about: string; text: string; by: string };
 
+type FilesView = { counted: boolean; note: string; busiest: FileLine[]; changingHands: FileLine[] };
+interface FileLine {
+  volume: string;
+  path: string;
+  operationsPerSecond: number;
+  readBytesPerSecond: number;
+  writtenBytesPerSecond: number;
+  turnsPerSecond: number;
+  mounts: { host: string; mountPoint: string }[];
+}
+
 type LocksView = { files: LockedFile[]; leases: LeaseView[]; cut: boolean };
 type LockedFile = { volume: string; path: string; claims: Claim[] };
 type Claim = { lock: FileLockView; session: string; waitsFor: FileLockView[] };

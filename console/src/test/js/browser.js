@@ -153,6 +153,17 @@ async function waitingLockAppearsAndItsNameStaysText() {
   await disappears(".locked");
 }
 
+async function busyFileAppearsAndItsNameStaysText() {
+  const path = `${mount}/<img src=x onerror=alert(1)>\n&amp;`;
+  const writer = setInterval(() => writeFileSync(path, "busy"), 300).unref();
+  await follow("Files");
+  await appears("[aria-label=Busiest] tr", "/<img src=x onerror=alert(1)>\\x0a&amp;");
+  await appears("[aria-label=Busiest] tr", mount);
+  clearInterval(writer);
+  assert.equal(await page.locator("main img").count(), 0);
+  await inspect("files");
+}
+
 async function volumesChange() {
   await follow("Volumes");
   await press("Create volume");
@@ -232,6 +243,7 @@ try {
     killedDaemonAppearsHealsAndDisappears,
     disksAndMachinesHavePages,
     waitingLockAppearsAndItsNameStaysText,
+    busyFileAppearsAndItsNameStaysText,
     volumesChange,
     repairsPause,
     eventsNameTheOperatorAndStayText,

@@ -2,6 +2,7 @@
 
 import { Refusal, read, signIn } from "./api.js";
 import { events } from "./events.js";
+import { files } from "./files.js";
 import { disk, machine } from "./hardware.js";
 import { locks } from "./locks.js";
 import { findings, hero, overview, verdict } from "./overview.js";
@@ -14,10 +15,10 @@ import { duration } from "./words.js";
 const POLL_MS = 1_000;
 const FRESH_MS = 6_000;
 const STALE_MS = 20_000;
-const TABS = { overview: "Overview", volumes: "Volumes", locks: "Locks", events: "Events" };
+const TABS = { overview: "Overview", volumes: "Volumes", files: "Files", locks: "Locks", events: "Events" };
 
 /** @type {Record<string, (frame: Frame<never>) => Content>} */
-const PAGES = { overview, volumes, volume, machine, disk, locks, events };
+const PAGES = { overview, volumes, volume, machine, disk, files, locks, events };
 
 /**
  * The last answer for each page.

@@ -10,6 +10,7 @@ import io.lockstep.tools.cli.doctor.Examination;
 import io.lockstep.tools.cli.options.ClusterLink;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.Finding;
+import io.lockstep.tools.cli.views.FilesView;
 import io.lockstep.tools.cli.views.TopView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.FileNames;
@@ -68,6 +69,8 @@ final class Watcher implements Runnable {
   private volatile Latest latest =
       new Latest(false, List.of(), null, null, null, 0, LoadHistory.EMPTY);
   private volatile long lookedNs = System.nanoTime();
+  private volatile long filesShownNs = System.nanoTime() - STEP_NS;
+  private volatile FilesView files = FilesView.STARTING;
   private TopView.Reading reading;
   private long readingNs;
 
@@ -96,6 +99,17 @@ final class Watcher implements Runnable {
   /** Any thread. */
   RecentEvents.EventsPage events() {
     return events.page();
+  }
+
+  /** The cluster counts by file only while a tab asks for this. Any thread. */
+  FilesView files() {
+    boolean resumes = isPast(filesShownNs);
+    filesShownNs = System.nanoTime();
+    if (resumes) {
+      files = FilesView.STARTING;
+      wake();
+    }
+    return files;
   }
 
   /** Ends the pause. Any thread. */
@@ -135,6 +149,9 @@ final class Watcher implements Runnable {
             LocksView.of(
                 answers.lockd(), FileNames.of(connection, LocksView.inodes(answers.lockd())));
         listSnapshots(connection);
+        if (!isPast(filesShownNs)) {
+          files = FilesView.read(connection, answers.status());
+        }
         events.read(EventSource.of(connection));
         return new Latest(
             false,
