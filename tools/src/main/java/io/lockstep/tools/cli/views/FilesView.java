@@ -1,6 +1,7 @@
 package io.lockstep.tools.cli.views;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Words;
@@ -39,6 +40,7 @@ public record FilesView(
       Request.newBuilder().setListActivity(ListActivity.newBuilder().setFiles(true)).build();
 
   /**
+   * @param path the present one, also for a file that is read in a snapshot
    * @param turnsPerSecond how often the file goes from one mount to another
    * @param mounts the busiest first
    */
@@ -72,7 +74,7 @@ public record FilesView(
     BusyFiles files = reply.getFiles();
     List<Long> inodes =
         Stream.concat(files.getBusiestList().stream(), files.getChangingHandsList().stream())
-            .map(BusyFile::getInode)
+            .map(file -> SnapshotTree.plain(file.getInode()))
             .toList();
     return of(reply, status.getSessionsList(), FileNames.of(connection, inodes)::of);
   }
@@ -109,7 +111,7 @@ public record FilesView(
 
   private static FileLine line(
       BusyFile file, Map<Long, SessionRow> sessions, LongFunction<FileNames.Name> names) {
-    FileNames.Name name = names.apply(file.getInode());
+    FileNames.Name name = names.apply(SnapshotTree.plain(file.getInode()));
     List<SessionRow> users =
         file.getSessionsList().stream().filter(sessions::containsKey).map(sessions::get).toList();
     // The master no longer knows the volume of a deleted file.
@@ -117,12 +119,20 @@ public record FilesView(
         name.volume().isEmpty() && !users.isEmpty() ? users.get(0).getVolume() : name.volume();
     return new FileLine(
         volume,
-        name.path(),
+        shownPath(file.getInode(), name.path()),
         file.getOperations(),
         file.getReadBytes(),
         file.getWrittenBytes(),
         file.getTurns(),
         users.stream().map(Mount::of).toList());
+  }
+
+  private static String shownPath(long inode, String path) {
+    if (!SnapshotTree.contains(inode) || !path.startsWith("/")) {
+      return path;
+    }
+    boolean listsSnapshots = inode == SnapshotTree.number(0, SnapshotTree.plain(inode));
+    return listsSnapshots ? "/.snapshots" : path + " (in a snapshot)";
   }
 
   public Table[] tables() {

@@ -2,6 +2,7 @@ package io.lockstep.tools.cli.views;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.tools.cluster.FileNames;
 import io.lockstep.wire.message.Activity;
 import io.lockstep.wire.message.ListActivityReply;
@@ -36,6 +37,22 @@ class FilesViewTest {
     assertThat(view().note()).contains("older than version 0.5", "oak:/mnt");
     reply.getFilesBuilder().addReporting(1);
     assertThat(view().note()).isEmpty();
+  }
+
+  @Test
+  void fileInASnapshotHasItsPresentPathOrItsNumber() {
+    reply.getFilesBuilder().addBusiestBuilder().setInode(SnapshotTree.number(3, 7));
+    reply.getFilesBuilder().addBusiestBuilder().setInode(SnapshotTree.number(3, 8));
+    reply.getFilesBuilder().addBusiestBuilder().setInode(SnapshotTree.number(0, 7));
+    FilesView view =
+        FilesView.of(
+            reply.build(),
+            List.of(),
+            inode -> new FileNames.Name("web", inode == 7 ? "/a" : FileNames.nameless(inode)));
+    assertThat(view.busiest())
+        .map(FilesView.FileLine::path)
+        .containsExactly(
+            "/a (in a snapshot)", "inode 8 (deleted, or only in a snapshot)", "/.snapshots");
   }
 
   @Test
