@@ -88,6 +88,8 @@ def install_for(workloads: str) -> None:
     install("need has_fio fio")
     if {"all", "pgbench"} & set(workloads.split(",")):
         install("need has_postgres postgresql")
+    if {"sharing", "web_farm", "copies"} & set(workloads.split(",")):
+        install('need "has php" php-cli; need has_rsync rsync')
 
 
 def other_launcher(tree: str) -> list[str]:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from commands import run
 
-SERVERS = re.compile(r"java|gluster|mfs|bindfs")
+SERVERS = re.compile(r"java|gluster|mfs|ceph|bindfs")
 CODE = re.compile(r"\.(jar|jsa|so[.\d]*)$|/lib/modules$|^/usr/s?bin/")
 
 
@@ -26,7 +26,8 @@ def _of_servers() -> set[str]:
 
 
 def _of_workloads() -> set[str]:
-    tools = [path for name in (sys.executable, "fio", "tar", "ls", "rm", "find", "cat", "sh", "git") if (path := shutil.which(name))]
+    names = (sys.executable, "fio", "tar", "ls", "rm", "find", "cat", "sh", "git", "grep", "tail", "cp", "rsync", "php")
+    tools = [path for name in names if (path := shutil.which(name))]
     tools += map(str, Path("/usr/lib/postgresql").glob("*/bin/postgres"))
     return {*tools, *re.findall(r"=> (/\S+)", run("ldd", *tools, check=False))}
 

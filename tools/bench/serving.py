@@ -135,7 +135,7 @@ def run_postgres(home: Path, program: str, *arguments: str | Path) -> str:
 
 @dataclass
 class Serving:
-    """Each public method is a workload. The three functions are those of fsbench."""
+    """Each public method is a workload. The four functions are those of fsbench."""
 
     directory: Path
     second: Path
@@ -143,6 +143,7 @@ class Serving:
     counters: Callable[[], list[float]]
     note: Callable[[str, float, float, list[float]], None]
     drop_caches: Callable[[], None]
+    drop_own_caches: Callable[[str], None]
     chance: random.Random = field(default_factory=lambda: random.Random(7))
 
     def _measure(self, groups: dict[str, Callable[[], list[Job]]], *, uncached: bool = False, p99: bool = False) -> None:
@@ -152,6 +153,8 @@ class Serving:
         while left_s > seconds / 4:
             if uncached:
                 self.drop_caches()
+            else:
+                self.drop_own_caches("mounts")
             begun = time.monotonic()
             jobs = {name: make() for name, make in groups.items()}
             results = iter(together(list(itertools.chain(*jobs.values())), left_s))

@@ -49,7 +49,7 @@ def _ends_in_time(arguments: list[str], seconds: float) -> bool:
 
 @dataclass
 class Subject:
-    """One or two mounts of a filesystem. Once it has hung, it gets no more work."""
+    """Up to three mounts of a filesystem. Once it has hung, it gets no more work."""
 
     name: str
     mounts: list[Path]
@@ -63,7 +63,7 @@ class Subject:
             return result
         patience_s = 90 + 1200 * scale
         with tempfile.NamedTemporaryFile("r") as out:
-            mounts = [str(self.mounts[0]), *(f"--second={mount}" for mount in self.mounts[1:])]
+            mounts = [str(self.mounts[0]), *map("--{}={}".format, ("second", "third"), self.mounts[1:])]
             self.hangs = not _ends_in_time([*mounts, f"--only={workload}", f"--scale={scale}", f"--json={out.name}", *options], patience_s)
             why = f"no end after {patience_s:.0f} s" if self.hangs else "fsbench has left no figures"
             result |= json.loads(out.read() or "{}") or {"failed": {workload: why}}
