@@ -56,6 +56,7 @@ class HuntTest {
   @EnumSource(
       names = {
         "RECALL_DELAYED",
+        "GLIMPSE_SHOWN",
         "QUESTION_ENDS_LEASE",
         "RELEASED_SIZE_CACHED",
         "LENGTH_SYNCED_AHEAD"

@@ -8,7 +8,9 @@ import io.lockstep.lockd.lease.LeaseEffect;
 import io.lockstep.lockd.lease.LeaseTable;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AnswerQuery;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Glimpse;
 import io.lockstep.wire.message.LeaseCleared;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
@@ -62,6 +64,7 @@ final class LeaseEffects {
 
   private final Map<Long, Consumer<Lockd.Frozen>> freezes = new HashMap<>();
   private final Map<Long, Long> volumes = new HashMap<>();
+  private final Glimpses glimpses = new Glimpses();
   private Consumer<Reply> reclaim;
 
   private volatile Token newestToken = Token.NONE;
@@ -336,14 +339,29 @@ final class LeaseEffects {
   }
 
   private void query(LeaseEffect.Query it) {
-    push(
-        it.session(),
-        Push.newBuilder()
-            .setQueryLease(
-                QueryLease.newBuilder()
-                    .setInode(it.inode())
-                    .setLease(it.lease())
-                    .setQuery(it.query())));
+    QueryLease.Builder query =
+        QueryLease.newBuilder().setInode(it.inode()).setLease(it.lease()).setQuery(it.query());
+    glimpses
+        .offer(it.inode())
+        .ifPresent(
+            stored -> query.setGlimpse(Glimpse.newBuilder().setLockdTerm(term).setStored(stored)));
+    push(it.session(), Push.newBuilder().setQueryLease(query));
+  }
+
+  Glimpses glimpses() {
+    return glimpses;
+  }
+
+  /** The numbers of questions begin anew in each term. */
+  void onAnswer(long session, AnswerQuery it) {
+    Runnable answering =
+        () ->
+            run(table.onAnswerQuery(session, it.getInode(), it.getLease(), it.getQuery(), nowNs()));
+    if (!it.hasGlimpse()) {
+      answering.run();
+    } else if (it.getGlimpse().getLockdTerm() == term) {
+      glimpses.deliver(it.getGlimpse(), answering);
+    }
   }
 
   /** Sends a message to a session. If it gets lost, the table repeats it. */

@@ -14,7 +14,8 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.AcquireLease;
-import io.lockstep.wire.message.AnswerQuery;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Glimpse;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.RecallNotMine;
@@ -32,6 +33,7 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serves leases on inodes, with a new lease table for each term. {@link LeaseEffects} carries out
@@ -136,9 +138,7 @@ final class LeaseService {
         responder.ok();
       }
       case ANSWER_QUERY -> {
-        AnswerQuery it = request.getAnswerQuery();
-        outbox.run(
-            table.onAnswerQuery(session, it.getInode(), it.getLease(), it.getQuery(), nowNs()));
+        outbox.onAnswer(session, request.getAnswerQuery());
         responder.ok();
       }
       case RECLAIM_LEASES -> reclaim(session, request.getReclaimLeases(), responder);
@@ -207,10 +207,17 @@ final class LeaseService {
 
   // ---- the master
 
-  /** See {@link Lockd#settleAttributes}. */
+  /** See {@link Lockd#settleAttributes}, or with {@code stored} {@link Lockd#glimpse}. */
   void settleAttributes(
-      long session, long inode, long set, long deadlineNs, Consumer<ErrorCode> then) {
-    long id = nextRequest((code, token) -> then.accept(code));
+      long session,
+      long inode,
+      long set,
+      @Nullable Attributes stored,
+      long deadlineNs,
+      BiConsumer<ErrorCode, @Nullable Glimpse> then) {
+    Glimpses glimpses = outbox.glimpses();
+    glimpses.onAsked(inode, stored);
+    long id = nextRequest((code, token) -> then.accept(code, glimpses.onAnswered(inode, stored)));
     outbox.run(table.onSettleAttributes(id, inode, session, set, deadlineNs, nowNs()));
   }
 

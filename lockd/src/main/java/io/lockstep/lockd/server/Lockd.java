@@ -4,12 +4,15 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
 import io.lockstep.core.Token;
 import io.lockstep.lockd.lease.LeaseLimits;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangedEntries;
+import io.lockstep.wire.message.Glimpse;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -120,6 +123,20 @@ public interface Lockd {
    */
   void settleAttributes(
       long session, long inode, long set, long timeoutNs, Consumer<ErrorCode> then);
+
+  /**
+   * Internal. As {@link #settleAttributes}, but the holder may answer from its memory (P43).
+   *
+   * @param then gets the holder's values, or null if the master's attributes are current
+   */
+  default void glimpse(
+      long session,
+      Attributes stored,
+      long timeoutNs,
+      BiConsumer<ErrorCode, @Nullable Glimpse> then) {
+    settleAttributes(
+        session, stored.getInode(), stored.getSet(), timeoutNs, code -> then.accept(code, null));
+  }
 
   /**
    * Grants a lease that goes to the client with another answer, if no other session has to release

@@ -16,7 +16,9 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangedEntries;
+import io.lockstep.wire.message.Glimpse;
 import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.Request;
@@ -27,6 +29,7 @@ import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -237,10 +240,28 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
       long session, long inode, long set, long timeoutNs, Consumer<ErrorCode> then) {
     if (isHeldElsewhere(session, inode)) {
       long deadlineNs = nowNs() + timeoutNs;
-      inTerm(() -> leases.settleAttributes(session, inode, set, deadlineNs, then), then);
+      inTerm(
+          () ->
+              leases.settleAttributes(
+                  session, inode, set, null, deadlineNs, (code, none) -> then.accept(code)),
+          then);
     } else {
       then.accept(ErrorCode.OK);
     }
+  }
+
+  @Override
+  public void glimpse(
+      long session,
+      Attributes stored,
+      long timeoutNs,
+      BiConsumer<ErrorCode, @Nullable Glimpse> then) {
+    long deadlineNs = nowNs() + timeoutNs;
+    inTerm(
+        () ->
+            leases.settleAttributes(
+                session, stored.getInode(), stored.getSet(), stored, deadlineNs, then),
+        code -> then.accept(code, null));
   }
 
   @Override

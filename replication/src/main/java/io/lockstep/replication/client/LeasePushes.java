@@ -6,6 +6,8 @@ import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.wire.Gather;
 import io.lockstep.wire.message.AnswerQuery;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Glimpse;
 import io.lockstep.wire.message.LeaseCleared;
 import io.lockstep.wire.message.QueryLease;
 import io.lockstep.wire.message.RecallLease;
@@ -103,6 +105,10 @@ record LeasePushes(
       reply.run();
     } else if (isUnused(file) && file.lease().tryHandOver(own(file, query.getLease()))) {
       RareBranch.QUESTION_ENDS_LEASE.reach();
+    } else if (query.hasGlimpse() && mayShow(file, query)) {
+      Attributes held = file.buffer().withHeldValues(query.getGlimpse().getStored());
+      Glimpse.Builder glimpse = query.getGlimpse().toBuilder().setHeld(held);
+      tell(Request.newBuilder().setAnswerQuery(answer.toBuilder().setGlimpse(glimpse)).build());
     } else if (!file.lease().suspension().isSuspended()) {
       file.lease().demand().onQuery(own(file, query.getLease()), session.nowNs());
       if (file.lease().isRestless()) {
@@ -124,6 +130,14 @@ record LeasePushes(
             }
           });
     }
+  }
+
+  /** Whether the buffer alone has what a stat on this mount would show (P43). */
+  private static boolean mayShow(FileWrites file, QueryLease query) {
+    return file.lease().isUndisturbed(own(file, query.getLease()))
+        && file.owner().outranks(query.getGlimpse().getStored())
+        && file.buffer().doubtfulBytes() == 0
+        && !file.piece().isPiece();
   }
 
   /** The release of a large file would make the question wait for syncs of its segments (P26). */

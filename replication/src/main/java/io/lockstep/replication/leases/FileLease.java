@@ -527,6 +527,11 @@ public final class FileLease implements LeaseChannel.Holder {
     return messages().reclaimItem(Convert.message(lock.token()), grantedEpoch);
   }
 
+  /** Internal. Whether this lease is held and valid, and nothing has begun to end it. */
+  public boolean isUndisturbed(long lease) {
+    return isHeldAs(lease) && lock.state() != State.DRAINING && session.isLeaseValid();
+  }
+
   private boolean isHeldAs(long lease) {
     return isHeld() && lock.heldLease() == lease;
   }

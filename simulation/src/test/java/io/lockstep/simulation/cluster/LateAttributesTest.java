@@ -67,7 +67,7 @@ class LateAttributesTest {
       Vfs writer = it.first.mount.vfs();
       long root = writer.options().root();
       it.first.run(file -> save(writer, "saved", "old"));
-      it.hold(Request::hasRefreshInodes);
+      it.hold(Request::hasAnswerQuery);
       AtomicLong size = new AtomicLong(-1);
       new Applications(it.cluster)
           .on(

@@ -25,6 +25,7 @@ import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.Glimpse;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.NoteWriter;
@@ -42,6 +43,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -76,6 +78,7 @@ public final class Queries {
   private final LeasedListings listings;
   private final OpensAhead opensAhead;
   private final HeldSizes sizes;
+  private final GlimpsedSizes glimpses;
   private final ShownNames shown;
 
   /**
@@ -96,6 +99,7 @@ public final class Queries {
     this.lockd = lockd;
     this.applied = applied;
     this.threads = threads;
+    this.glimpses = new GlimpsedSizes(log, openTable);
     this.shown = new ShownNames(namespace);
     this.snapshots = new SnapshotReads(namespace);
     this.sizes = new HeldSizes(log::snapshot, namespace, lockd);
@@ -130,11 +134,21 @@ public final class Queries {
    *
    * @param inode the file that is settled
    * @param replacements how often another file has taken the name meanwhile
+   * @param glimpse what the holder has answered instead of a report (P43)
    */
   private record Work(
-      Request request, Consumer<Reply> then, Settled settled, long inode, int replacements) {
+      Request request,
+      Consumer<Reply> then,
+      Settled settled,
+      long inode,
+      int replacements,
+      @Nullable Glimpse glimpse) {
     Work(Request request, Consumer<Reply> then, Settled settled) {
-      this(request, then, settled, 0, 0);
+      this(request, then, settled, 0, 0, null);
+    }
+
+    Work with(Settled next, long file, @Nullable Glimpse answer) {
+      return new Work(request, then, next, file, replacements, answer);
     }
 
     void fail(ErrorCode code, String message) {
@@ -200,7 +214,10 @@ public final class Queries {
       }
     }
     Attributes file = last(reply);
-    if (work.settled == Settled.FILE && file != null && isReleased(request, file, before)) {
+    if (work.settled == Settled.FILE
+        && work.glimpse == null
+        && file != null
+        && isReleased(request, file, before)) {
       RareBranch.RELEASED_SIZE_CACHED.reach();
       grant.setHeldElsewhere(false);
     }
@@ -209,6 +226,13 @@ public final class Queries {
       work.then.accept(reply);
     } else if (work.settled != Settled.NONE && work.inode != file.getInode()) {
       onReplaced(work);
+    } else if (work.glimpse != null) {
+      Reply glimpsed = GlimpsedSizes.tryShow(reply, file, work.glimpse);
+      if (glimpsed == null) {
+        settle(work.with(Settled.NONE, 0, work.glimpse), file, reply, before);
+      } else {
+        work.then.accept(glimpsed);
+      }
     } else if (work.settled == Settled.TAIL
         || (work.settled == Settled.FILE && !file.hasLayout())) {
       work.then.accept(reply);
@@ -229,7 +253,7 @@ public final class Queries {
 
   private void onReplaced(Work work) {
     if (work.replacements < REPLACEMENTS_MAX) {
-      execute(new Work(work.request, work.then, Settled.NONE, 0, work.replacements + 1));
+      execute(new Work(work.request, work.then, Settled.NONE, 0, work.replacements + 1, null));
     } else {
       work.fail(ErrorCode.BUSY, "the file is replaced again and again");
     }
@@ -353,31 +377,24 @@ public final class Queries {
     long inode = file.getInode();
     boolean fileHeld = work.settled == Settled.NONE && lockd.isHeldElsewhere(session, inode);
     Attributes held = fileHeld ? file : sizes.heldTail(session, file);
-    Work again =
-        new Work(
-            work.request,
-            work.then,
-            work.settled == Settled.NONE && (fileHeld || held == null)
-                ? Settled.FILE
-                : Settled.TAIL,
-            inode,
-            work.replacements);
-    if (held != null) {
-      sizes.await(
-          session,
-          held,
-          timeoutNs(work.request),
-          code -> {
-            if (code.isOk()) {
-              execute(again);
-            } else {
-              work.fail(code, "the size of inode " + inode + " is not known yet");
-            }
-          });
+    Settled next =
+        work.settled == Settled.NONE && (fileHeld || held == null) ? Settled.FILE : Settled.TAIL;
+    BiConsumer<ErrorCode, @Nullable Glimpse> then =
+        (code, glimpse) -> {
+          if (code.isOk()) {
+            execute(work.with(next, inode, glimpse));
+          } else {
+            work.fail(code, "the size of inode " + inode + " is not known yet");
+          }
+        };
+    if (fileHeld && work.glimpse == null && glimpses.mayShow(session, file)) {
+      lockd.glimpse(session, file, timeoutNs(work.request), then);
+    } else if (held != null) {
+      sizes.await(session, held, timeoutNs(work.request), code -> then.accept(code, null));
     } else if (applied.get() == before) {
       work.then.accept(reply);
     } else {
-      answer(again);
+      answer(work.with(next, inode, null));
     }
   }
 

@@ -158,6 +158,17 @@ public final class OpenTable {
     }
   }
 
+  /** Internal. False if the session is known not to have the inode open. */
+  public boolean mayBeOpen(long id, long inode) {
+    lock.lock();
+    try {
+      Session session = sessions.get(id);
+      return session == null || !session.complete || session.inodes.contains(inode);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** The result of opening an inode. */
   public enum Opening {
     /** The session did not have the inode open before. */
