@@ -28,7 +28,7 @@ public interface Shortcuts {
   boolean tryHold(BooleanSupplier step);
 
   /** A program has synced this inode, so a later change of it may be a commit (P18). */
-  default void onSynced(long inode) {}
+  void onSynced(long inode);
 
   /** Always gives the same answer. Immutable. */
   record Fixed(boolean allowed) implements Shortcuts {
@@ -46,5 +46,8 @@ public interface Shortcuts {
     public boolean tryHold(BooleanSupplier step) {
       return allowed && step.getAsBoolean();
     }
+
+    @Override
+    public void onSynced(long inode) {}
   }
 }

@@ -167,6 +167,17 @@ public final class Handover implements AutoCloseable {
    */
   public void restore(Vfs vfs, FileLocks locks, MasterClient master, BooleanSupplier unsent)
       throws IOException {
+    restore(vfs, locks, master, unsent, () -> true);
+  }
+
+  /**
+   * Internal.
+   *
+   * @param finish hurries the post-ops before an upgrade, and returns whether all are done
+   */
+  public void restore(
+      Vfs vfs, FileLocks locks, MasterClient master, BooleanSupplier unsent, BooleanSupplier finish)
+      throws IOException {
     if (master.origin() == 0) {
       throw new IOException("the master is too old for -o handover: upgrade the masters first");
     }
@@ -189,7 +200,7 @@ public final class Handover implements AutoCloseable {
     locksReported = locks.inherit(handles.inheritLocks(cutOff), handles::onLocksChanged);
     onSessionOpened(master.origin());
     requests = new Requests(memory, log, handles, left, master);
-    watch = new Watch(memory.successor(), requests, handles, shortcuts, unsent);
+    watch = new Watch(memory.successor(), requests, handles, shortcuts, unsent, finish);
   }
 
   /** Locks belong to a session of this origin from now on. */

@@ -22,23 +22,32 @@ final class Watch extends Thread {
   private static final List<Integer> PAUSES_S = List.of(1, 2, 4);
 
   /** With the pauses, this stays below the 20 s for which a successor waits. */
-  private static final long SHORTCUTS_NS = TimeUnit.SECONDS.toNanos(5);
+  private static final long SHORTCUTS_NS = TimeUnit.SECONDS.toNanos(4);
+
+  /**
+   * A pause lasts so much longer if only post-ops are left. Settling does the rest, but may move
+   * the mtime of those files a little.
+   */
+  private static final long POST_OPS_NS = TimeUnit.SECONDS.toNanos(3);
 
   private final Word successor;
   private final Requests requests;
   private final Handles handles;
   private final ShortcutNotes shortcuts;
   private final BooleanSupplier unsent;
+  private final BooleanSupplier finish;
 
   /**
    * @param unsent whether any file has writes that not all members have received
+   * @param finish hurries the post-ops, and returns whether all are done
    */
   Watch(
       Word successor,
       Requests requests,
       Handles handles,
       ShortcutNotes shortcuts,
-      BooleanSupplier unsent) {
+      BooleanSupplier unsent,
+      BooleanSupplier finish) {
     super("fuse-handover");
     setDaemon(true);
     this.successor = successor;
@@ -46,6 +55,7 @@ final class Watch extends Thread {
     this.handles = handles;
     this.shortcuts = shortcuts;
     this.unsent = unsent;
+    this.finish = finish;
   }
 
   @Override
@@ -87,6 +97,17 @@ final class Watch extends Thread {
     }
   }
 
+  private void awaitSent(long deadlineNs) throws InterruptedException {
+    while (true) {
+      boolean sent = isAllSent();
+      boolean finished = finish.getAsBoolean();
+      if ((sent && finished) || System.nanoTime() - deadlineNs >= (sent ? POST_OPS_NS : 0)) {
+        return;
+      }
+      Thread.sleep(TICK_MS);
+    }
+  }
+
   private boolean isAllSent() {
     shortcuts.refresh();
     return shortcuts.isClear() && !unsent.getAsBoolean();
@@ -102,9 +123,7 @@ final class Watch extends Thread {
       return;
     }
     try {
-      while (!isAllSent() && System.nanoTime() - startNs < pauseNs) {
-        Thread.sleep(TICK_MS);
-      }
+      awaitSent(startNs + pauseNs);
       if (isAllSent() && !Takeover.hasEnded(pid) && !isInterrupted()) {
         handles.refreshAll();
         shortcuts.refreshAll();

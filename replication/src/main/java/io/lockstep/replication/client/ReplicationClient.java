@@ -738,6 +738,28 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   // ---- end
 
+  /**
+   * Internal. By a caller's thread. Hurries all post-ops and held times, and keeps the leases.
+   * Returns whether no post-op is left, so that settling would change no file's times.
+   */
+  public boolean tryFinishCycles() {
+    CompletableFuture<Boolean> idle = new CompletableFuture<>();
+    session.run(
+        () -> {
+          engine.writes.postOps().onTick(true);
+          if (engine.writes.postOps().isIdle()) {
+            // A time that was set without a write has no post-op.
+            files().stream()
+                .filter(file -> file.buffer().timesNeedMaster() && !file.isUnleased())
+                .forEach(file -> file.syncTimes(code -> {}));
+          }
+          idle.complete(
+              engine.writes.postOps().isIdle()
+                  && files().stream().noneMatch(file -> file.lease().hasOperations()));
+        });
+    return session.waits().await(idle, 10 * CLOSE_STEP_NS) && idle.join();
+  }
+
   /** Writes back, clears dirty marks and releases leases, as far as possible within a deadline. */
   @Override
   public void close() {
