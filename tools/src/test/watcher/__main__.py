@@ -32,12 +32,20 @@ def parse_options():
     parser.add_argument("--jobs", type=int, default=4, help="programs that run at once (default: 4)")
     parser.add_argument("--shrink", type=float, default=120, metavar="SECONDS",
                         help="how long to search for a shorter failing program (default: 120)")
+    parser.add_argument("--b-only-looks", action="store_true",
+                        help="make the changes of seeds through a, so that a crash of b loses none")
+    parser.add_argument("--flag", type=Path, metavar="FILE",
+                        help="make this file once all kinds of answers were judged, and end when it is deleted")
     parser.add_argument("--keep-going", action="store_true", help="go on after a wrong answer")
     parser.add_argument("--only", default="", metavar="REGEX", help="report only the wrong answers that match")
     return parser.parse_args()
 
 
-def programs(options):
+def through_a(steps):
+    return parse("a" + step.text[1:] if step.is_call() else step.text for step in steps)
+
+
+def programs(options, is_over):
     """Yields the name and the steps of each program to run."""
     if options.replay:
         for file in options.replay * options.rounds:
@@ -46,12 +54,14 @@ def programs(options):
         print(f"seeds from {options.seed} on", flush=True)
         deadline = time.monotonic() + options.seconds
         for seed in itertools.takewhile(lambda _: time.monotonic() < deadline, itertools.count(options.seed)):
-            yield f"seed {seed}", generate(seed)
+            if is_over():
+                return
+            yield f"seed {seed}", through_a(generate(seed)) if options.b_only_looks else generate(seed)
 
 
-def outcomes(pool, places, options):
+def outcomes(pool, places, options, is_over):
     """Yields the name and the Outcome of each program, as they end."""
-    waiting, running = programs(options), {}
+    waiting, running = programs(options, is_over), {}
     while True:
         for name, steps in itertools.islice(waiting, options.jobs - len(running)):
             running[pool.submit(try_program, places, steps)] = name
@@ -72,13 +82,21 @@ def main():
     options = parse_options()
     places = Places(options.local, options.a, options.b)
     counts = Counter()
+    is_flagged = False
+
+    def is_over():
+        return is_flagged and not options.flag.exists()
+
     with ProcessPoolExecutor(options.jobs) as pool:
 
         def try_often(steps):
             return list(pool.map(try_program, [places] * options.jobs, [steps] * options.jobs))
 
-        for name, outcome in outcomes(pool, places, options):
+        for name, outcome in outcomes(pool, places, options, is_over):
             counts.update(outcome.counts, programs=1)
+            if options.flag and not is_flagged and not unseen(counts, places):
+                options.flag.touch()
+                is_flagged = True
             if outcome.wrong and re.search(options.only, outcome.wrong.text):
                 counts["wrong"] += 1
                 print(f"WRONG in {name}: {outcome.wrong.text}", flush=True)

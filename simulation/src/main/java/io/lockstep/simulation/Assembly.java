@@ -9,6 +9,7 @@ import io.lockstep.simulation.faults.ClassChurn;
 import io.lockstep.simulation.faults.DiskChurn;
 import io.lockstep.simulation.faults.DiskRollbacks;
 import io.lockstep.simulation.faults.FaultRounds;
+import io.lockstep.simulation.faults.Handovers;
 import io.lockstep.simulation.faults.MasterRollbacks;
 import io.lockstep.simulation.faults.Operator;
 import io.lockstep.simulation.faults.Operator.Chore;
@@ -125,6 +126,7 @@ final class Assembly {
     addIf(
         has(Feature.ORDERLY_STOPS),
         () -> new OrderlyStops(run, pool, faults, OrderlyStops.Mode.AMONG_FAULTS));
+    addIf(has(Feature.HANDOVERS), () -> new Handovers(run, faults));
     addIf(run.variants().hasMoves(), () -> new DiskChurn(run));
     addIf(has(Workload.AGED_FILE), () -> new RottingDisk(run, aged));
     addIf(has(Feature.CLASSES), () -> new ClassChurn(run));

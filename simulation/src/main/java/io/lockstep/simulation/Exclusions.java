@@ -6,6 +6,7 @@ import static io.lockstep.simulation.Feature.CLEARED_LEASES;
 import static io.lockstep.simulation.Feature.CLONES;
 import static io.lockstep.simulation.Feature.DISK_ROLLBACKS;
 import static io.lockstep.simulation.Feature.DRAINS;
+import static io.lockstep.simulation.Feature.HANDOVERS;
 import static io.lockstep.simulation.Feature.HEALTHY;
 import static io.lockstep.simulation.Feature.MASTER_ROLLBACKS;
 import static io.lockstep.simulation.Feature.MOVES;
@@ -62,7 +63,7 @@ final class Exclusions {
       Set.of(SEGMENT_SIZES, QUOTAS, SCRUBS, DRAINS, REPLICA_COUNTS, CLEARED_LEASES, UPGRADE, MOVES);
   private static final Set<Feature> DRILLS = Set.of(ROT, REVERT, RESTORE, CLONES);
   private static final Set<Feature> FAULTS =
-      Set.of(DISK_ROLLBACKS, MASTER_ROLLBACKS, ORDERLY_STOPS);
+      Set.of(DISK_ROLLBACKS, MASTER_ROLLBACKS, ORDERLY_STOPS, HANDOVERS);
 
   /** Their checkers know each cause for which a call may fail or wait. */
   private static final Set<Enum<?>> STRICT =
@@ -93,6 +94,10 @@ final class Exclusions {
           new Row(DRILLED, DRILLS, "the workload leaves files that other drills cannot compare"),
           new Row(DRILLED, Set.of(SNAPSHOTS), "no application would have the time to make one"),
           new Row(allBut(WATCHED_FILES), Set.of(HEALTHY), "only the watcher gets stricter by it"),
+          new Row(
+              allBut(WATCHED_FILES),
+              Set.of(HANDOVERS),
+              "only the watcher judges what the kernel keeps"),
           new Row(allBut(LARGE_FILES), Set.of(THIRD_LEVEL), "UPGRADE has the earlier levels"),
           new Row(
               allBut(BURSTS, SHARED_FILES, IMAGES, AGED_FILE),

@@ -55,6 +55,8 @@ enum Feature {
 
   /** The mount option {@code names=sync}. */
   NAMES_SYNC(2),
+  /** Mounts have {@code handover}, and their processes are killed and upgraded (P17). */
+  HANDOVERS(2),
   /** The mount option {@code timeout}. */
   CALL_TIMEOUTS(2),
   /**

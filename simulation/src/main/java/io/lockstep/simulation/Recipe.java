@@ -87,6 +87,7 @@ record Recipe(
             variants.withSegments(workload == Workload.IMAGES ? 128 << 10 : Limits.BLOCK_BYTES);
         case SETS -> variants.withTinySets();
         case MOVES -> variants.withMoves(PlacementRules.PRODUCTION);
+        case HANDOVERS -> variants.withHandover();
         case NAMES_SYNC -> variants.withNamesSync();
         case CALL_TIMEOUTS -> variants.withCallTimeouts();
         case SHORT_DEADLINES -> variants.withShortDeadlines();

@@ -81,7 +81,9 @@ final class Swarm {
       case LARGE_FILES -> chance.some(Set.of(Fault.SLOW_LINKS, Fault.DUPLICATION), 6);
       // Slow links let answers and recalls overtake each other, while hardly any change is lost.
       case WATCHED_FILES ->
-          chance.oneIn("only slow links", 6) ? Set.of(Fault.SLOW_LINKS) : anyFaults();
+          chance.oneIn("only slow links", has(Feature.HANDOVERS) ? 2 : 6)
+              ? Set.of(Fault.SLOW_LINKS)
+              : anyFaults();
       case AGED_FILE -> withCrashes(anyFaults());
       default -> anyFaults();
     };

@@ -116,6 +116,8 @@ class LincheckTest {
           Map.entry("fs.fuse.Mount", "the kernel"),
           Map.entry("fs.handover.EntryLog", "memory outside of the JVM"),
           Map.entry("fs.handover.KeptFile", "memory outside of the JVM"),
+          Map.entry("fs.handover.QueueNotes", "memory outside of the JVM"),
+          Map.entry("fs.handover.ShortcutNotes", "memory outside of the JVM"),
           Map.entry("wire.master.MasterCall", "one request on a network"),
           Map.entry("metadata.raft.Checkpoints", "a disk"),
           Map.entry("metadata.raft.InstallProgress", "readers wait in it until a deadline"),

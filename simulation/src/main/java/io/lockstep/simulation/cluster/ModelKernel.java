@@ -23,12 +23,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * A model of the names and attributes that Linux keeps of one mount, above the production {@link
  * KernelCaches}. As in fs/fuse/inode.c, a notice voids the answers under way, but only if the
- * kernel has the inode. Callers have no thread id, so names of directories are not lent.
+ * kernel has the inode. Only {@link #walk} has a thread id, without which no name is lent.
  *
  * <p>Confined to the thread of the simulation and the fibers of its mount.
  */
 public final class ModelKernel {
   private static final int NO_THREAD = 0;
+  private static final int WALKER = 1;
   private static final long BEHIND_DOTS = 2;
 
   private record Dentry(Attributes found, long untilNs) {}
@@ -62,6 +63,25 @@ public final class ModelKernel {
   @Deprecated
   public ModelKernel(Vfs vfs, NameCacheRules rules, Runnable delay) {
     this(vfs, delay);
+  }
+
+  /** Begins with what an earlier process of the mount has told the kernel. */
+  void inherit(ModelKernel former) {
+    dentries.putAll(former.dentries);
+    inodes.putAll(former.inodes);
+    version = former.version;
+  }
+
+  /**
+   * stat(2) of a path. The kernel checks the mode of each directory before it uses a name there.
+   */
+  Attributes walk(long from, List<ByteString> path) throws Outcome {
+    Getattr getattr = node -> caches.attributes(WALKER, node, false);
+    Attributes found = stat(from, getattr, delay);
+    for (ByteString name : path) {
+      found = stat(lookup(WALKER, found.getInode(), name).getInode(), getattr, delay);
+    }
+    return found;
   }
 
   /** As {@link Files#write}, by root. The model has no pages, so each write bypasses them. */
@@ -110,13 +130,17 @@ public final class ModelKernel {
 
   /** Follows a name. Returns the attributes with which the kernel has found it. */
   public Attributes lookup(long directory, ByteString called) throws Outcome {
+    return lookup(NO_THREAD, directory, called);
+  }
+
+  private Attributes lookup(int thread, long directory, ByteString called) throws Outcome {
     Name name = new Name(caches.node(directory), called);
     Dentry kept = dentries.get(name);
     if (kept != null && kept.untilNs > nowNs()) {
       return kept.found;
     }
     long asked = ask();
-    Answer answer = caches.lookup(NO_THREAD, name.parent(), called);
+    Answer answer = caches.lookup(thread, name.parent(), called);
     delay.run();
     takeEntry(name, answer, asked);
     return answer.attributes();

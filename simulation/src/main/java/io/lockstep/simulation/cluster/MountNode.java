@@ -8,11 +8,13 @@ import io.lockstep.fs.calls.Waiting;
 import io.lockstep.fs.client.MasterSession;
 import io.lockstep.fs.client.MountClient;
 import io.lockstep.fs.client.MountRules;
+import io.lockstep.fs.handover.ShortcutNotes;
 import io.lockstep.fs.locks.LockDelegationRules;
 import io.lockstep.fs.vfs.MasterPort;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.fs.vfs.Threads;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.simulation.world.Fibers;
@@ -47,6 +49,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MountNode implements Peer, MasterPort, Variants.WatchedMount {
   private static final long PAUSE_NS = 200_000_000;
+  private static final long TICK_NS = 50_000_000;
 
   private final SimHost host;
   private final SimNetwork network;
@@ -62,6 +65,15 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   private ModelKernel kernel;
   private ModelPages pages;
   private int run;
+
+  /** Null without {@code handover}. */
+  private @Nullable ModelKeeper keeper;
+
+  /** The kernel as the last process has left it, until a program uses it again. */
+  private @Nullable ModelKernel formerKernel;
+
+  private long formerLosses;
+  private boolean takingOver;
 
   MountNode(
       SimHost host,
@@ -134,13 +146,21 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   public ModelKernel kernel(Runnable delay) {
     if (kernel == null) {
       kernel = new ModelKernel(vfs, delay);
+      if (formerKernel != null) {
+        kernel.inherit(formerKernel);
+      }
     }
     return kernel;
   }
 
   /** The attributes that the kernel would show without a request, or null. */
   public @Nullable Attributes keptAttributes(long inode) {
-    return kernel == null ? null : kernel.keptAttributes(inode);
+    ModelKernel latest = latestKernel();
+    return latest == null ? null : latest.keptAttributes(inode);
+  }
+
+  private @Nullable ModelKernel latestKernel() {
+    return kernel == null ? formerKernel : kernel;
   }
 
   /** The kernel's pages in the present run. */
@@ -157,9 +177,9 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     return client.waiting();
   }
 
-  /** How often this run has lost accepted writes. */
+  /** How often this run and its predecessors have lost accepted writes. */
   public long losses() {
-    return counters().get("losses");
+    return formerLosses + (takingOver ? 0 : counters().get("losses"));
   }
 
   /** What this run has done to the bytes of files, by name. */
@@ -200,6 +220,47 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   }
 
   private void start(String volume, LongUnaryOperator root) {
+    keeper = variants.handover ? new ModelKeeper(host, random.nextLong() | 1) : null;
+    formerLosses = 0;
+    startProcess(volume, root);
+  }
+
+  /** Internal. What the process of a mount with {@code handover} has noted. */
+  public ShortcutNotes shortcuts() {
+    return keeper.notes();
+  }
+
+  /** Internal. Whether the mount is between two processes. */
+  public boolean isTakingOver() {
+    return takingOver;
+  }
+
+  /** Internal. Hurries what is unsent, and says whether nothing is. Must run on a fiber. */
+  public boolean isReadyForUpgrade() {
+    return client.files().tryFinishCycles()
+        && shortcuts().isClear()
+        && !client.files().hasUnsentWrites();
+  }
+
+  /**
+   * Internal. Kills the process, and starts its successor at once. Returns false, and does nothing,
+   * if the successor would end the mount.
+   */
+  public boolean tryHandOver() {
+    if (shortcuts().isHolding()) {
+      return false;
+    }
+    ModelKernel surviving = latestKernel();
+    boolean descriptorsFail = vfs.files().inodesInUse().findAny().isPresent();
+    formerLosses = losses() + (descriptorsFail && client.files().hasUnsentWrites() ? 1 : 0);
+    host.crash();
+    startProcess(Cluster.VOLUME, LongUnaryOperator.identity());
+    formerKernel = surviving;
+    takingOver = true;
+    return true;
+  }
+
+  private void startProcess(String volume, LongUnaryOperator root) {
     host.restart();
     run++;
     forget();
@@ -232,6 +293,8 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   private void forget() {
     vfs = null;
     kernel = null;
+    formerKernel = null;
+    takingOver = false;
     client = null;
   }
 
@@ -239,6 +302,11 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   private void mount(String volume, LongUnaryOperator root) {
     OpenSession open =
         OpenSession.newBuilder().setVolume(volume).setHost(host.name()).setPid(run).build();
+    if (keeper != null) {
+      keeper.onProcessStarted();
+      open = keeper.naming(open);
+      shortcuts().awaitLoans(fibers::sleep);
+    }
     while (vfs == null) {
       try {
         SessionReply opened = master.open(open, 0, List.of());
@@ -246,11 +314,26 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             new MountClient(master, opened, variants.timing.mounts(), variants.behind, new Rules());
         pages = new ModelPages(host);
         cacheDropper(pages::dropOnNotice);
-        vfs = client.serve(client.options(root.applyAsLong(opened.getRoot()), true));
+        serve(client.options(root.applyAsLong(opened.getRoot()), true));
       } catch (Outcome e) {
         fibers.sleep(PAUSE_NS);
       }
     }
+  }
+
+  private void serve(VfsOptions options) {
+    if (keeper == null) {
+      vfs = client.serve(options);
+    } else {
+      vfs = client.serve(keeper.options(options), shortcuts());
+      takingOver = false;
+      refreshNotes();
+    }
+  }
+
+  private void refreshNotes() {
+    shortcuts().refresh();
+    host.after(TICK_NS, "notes", this::refreshNotes);
   }
 
   @Override

@@ -74,6 +74,8 @@ public final class Variants {
   /** Null = the mounts answer no change themselves. */
   @Nullable BehindRules behind = BehindRules.PRODUCTION;
 
+  boolean handover;
+
   LeaseWatcher leases = mount -> EagerLockHooks.PRODUCTION;
   UnaryOperator<EagerLockHooks> hooks = UnaryOperator.identity();
   PeersWrapper peers = (role, peers) -> peers;
@@ -350,6 +352,14 @@ public final class Variants {
   /** The masters answer each change of a name, as with the mount option {@code names=sync}. */
   public Variants withNamesSync() {
     behind = null;
+    return this;
+  }
+
+  /**
+   * Mounts have the option {@code handover}, and {@code names=behind} unless that is turned off.
+   */
+  public Variants withHandover() {
+    handover = true;
     return this;
   }
 

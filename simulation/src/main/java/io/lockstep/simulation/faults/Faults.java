@@ -396,7 +396,7 @@ public final class Faults implements AimedFaults.Outages {
     }
   }
 
-  private void beginWhenMounted(MountNode mount) {
+  void beginWhenMounted(MountNode mount) {
     int run = mount.run();
     time.at(
         time.nowNs() + SECOND_NS / 5,

@@ -32,6 +32,10 @@ final class CacheWatch {
   }
 
   void look(List<Node> nodes, long instant) {
+    if (mount.isTakingOver()) {
+      Witness witness = new Witness(kernelName, instant);
+      nodes.stream().filter(node -> !node.isRemoved()).forEach(node -> lookAtLoan(witness, node));
+    }
     if (!mount.isMounted()) {
       return;
     }
@@ -74,11 +78,15 @@ final class CacheWatch {
     }
   }
 
-  private void lookAtKernel(Witness witness, Node node) {
+  private void lookAtLoan(Witness witness, Node node) {
     Attributes kept = mount.keptAttributes(node.inode);
     if (kept != null) {
       witness.attributes(node, kept);
     }
+  }
+
+  private void lookAtKernel(Witness witness, Node node) {
+    lookAtLoan(witness, node);
     // The manual allows old pages while a mount is stopped.
     if (!mount.host().isCatchingUp()) {
       mount

@@ -70,6 +70,10 @@ final class Program {
 
   /** Null if the name is absent, or is being changed. */
   @Nullable Node lookup(Place place) throws Outcome {
+    if (vfs.options().hasHandover()) {
+      // As a kernel checks its mode. So most handovers find a loan.
+      stat(place.directory());
+    }
     Witness witness = witness("lookup");
     Attributes found = null;
     try {

@@ -43,7 +43,8 @@ final class Risks {
 
   void afterEvent() {
     for (MountNode mount : cluster.mounts()) {
-      if (!mount.isLeaseValid()) {
+      // A mount that goes on after a handover has lost only the writes of open files.
+      if (!mount.isLeaseValid() && !mount.isTakingOver()) {
         lapses.merge(mount, 1L, Long::sum);
       }
     }
@@ -88,7 +89,9 @@ final class Risks {
 
   /** For the times of its writes, even synced ones: settling takes them from a member (I15). */
   BooleanSupplier ofTimes(MountNode writer, Node file) {
-    return either(ofBytes(writer, file), fromNow(() -> recoveries + cluster.settlings(file.inode)));
+    return either(
+        ofBytes(writer, file),
+        fromNow(() -> recoveries + writer.run() + cluster.settlings(file.inode)));
   }
 
   private BooleanSupplier fromNow(LongSupplier faults) {

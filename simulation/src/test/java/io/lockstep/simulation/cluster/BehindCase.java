@@ -85,7 +85,9 @@ abstract class BehindCase {
 
   @AfterEach
   void close() {
-    cluster.close();
+    if (cluster != null) {
+      cluster.close();
+    }
   }
 
   /** Afterwards the first mount holds the delegation of {@link #directory}, and has sent all. */
@@ -103,7 +105,8 @@ abstract class BehindCase {
     second = cluster.mounts().get(1);
     pass(2);
     run(first, () -> directory = makeDelegated(first, "d"));
-    assertThat(sent).containsEntry(BodyCase.DELEGATE, 1);
+    assertThat(sent.getOrDefault(BodyCase.DELEGATE, 0))
+        .isEqualTo(variants.hasNamesBehind() ? 1 : 0);
     sent.clear();
   }
 

@@ -1,0 +1,37 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.patch.Patch;
+import io.lockstep.fs.handover.ShortcutNotes;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The seeds of the hunt that watch all caches while mounts change their processes (P17). */
+@Timeout(600)
+class HandoverHuntTest {
+  private static final Seeds SEEDS = Seeds.with(Feature.HANDOVERS);
+  private static final Seeds ALONE =
+      SEEDS.and(recipe -> recipe.faults().equals(Set.of(Fault.SLOW_LINKS)));
+
+  @Test
+  void seedsPass() {
+    SEEDS.from(Long.getLong("seed", 1)).assertPass(Integer.getInteger("handover.seeds", 3));
+  }
+
+  @Test
+  void watcherSeesASuccessorThatDoesNotWait() {
+    ALONE
+        .from(345)
+        .showing("from the kernel")
+        .assertFind(Patch.of(ShortcutNotes.class, "while (loansLeftNs() > 0)", "if (false)"));
+  }
+
+  @Test
+  void watcherSeesAMountThatGoesOnWithoutItsChanges() {
+    ALONE
+        .and(recipe -> !recipe.has(Feature.NAMES_SYNC))
+        .from(877)
+        .showing("wrong ")
+        .assertFind(Patch.of(ShortcutNotes.class, "held.get() != 0", "false"));
+  }
+}
