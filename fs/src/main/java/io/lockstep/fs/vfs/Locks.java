@@ -82,7 +82,8 @@ public final class Locks {
       long handle, LockSpec spec, LockAction action, boolean blocking, Consumer<ErrorCode> done)
       throws Outcome {
     files.checkLocks(handle);
-    files.get(handle).content().onFileLock();
+    OpenFile file = files.get(handle);
+    file.content().onFileLock(action == LockAction.LOCK_WRITE && file.mode().write());
     return locks.set(spec, action, blocking, handle, done);
   }
 

@@ -45,8 +45,12 @@ public interface FileContent {
   /** Announces a descriptor that may write, also through a mapping. */
   default void onOpenedToWrite() {}
 
-  /** Internal. A program locks or unlocks the file. */
-  default void onFileLock() {}
+  /**
+   * Internal. A program locks or unlocks the file.
+   *
+   * @param toWrite whether the lock is exclusive, and its descriptor may write
+   */
+  default void onFileLock(boolean toWrite) {}
 
   /**
    * Runs a task, which must not block, when the present lease ends. Runs it at once if there is no

@@ -123,8 +123,8 @@ final class InodeContent implements FileContent {
   }
 
   @Override
-  public void onFileLock() {
-    file.lease().busy().onFileLock();
+  public void onFileLock(boolean toWrite) {
+    file.lease().onFileLock(toWrite);
   }
 
   @Override

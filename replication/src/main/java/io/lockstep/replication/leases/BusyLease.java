@@ -39,7 +39,7 @@ public final class BusyLease {
   }
 
   /** By any thread. The programs take turns by their locks, so holding would only delay them. */
-  public void onFileLock() {
+  void onFileLock() {
     locked = true;
   }
 

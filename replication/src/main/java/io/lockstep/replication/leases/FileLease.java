@@ -149,6 +149,12 @@ public final class FileLease implements LeaseChannel.Holder {
     idle.onRead();
   }
 
+  /** Internal. By any thread. A program locks or unlocks the file. */
+  public void onFileLock(boolean toWrite) {
+    busy.onFileLock();
+    turns.onFileLock(toWrite);
+  }
+
   public CoherenceRules coherence() {
     return hooks.coherence();
   }

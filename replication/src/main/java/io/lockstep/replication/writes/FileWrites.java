@@ -74,6 +74,9 @@ public final class FileWrites implements LeaseUser {
   /** The length of the object when the latest lease began. */
   private long grantedSize;
 
+  /** Whether a program has set the size since then. */
+  private boolean truncated;
+
   /**
    * @param busy the files that have operations: this one adds itself
    */
@@ -274,6 +277,7 @@ public final class FileWrites implements LeaseUser {
     Attributes attributes = Layouts.ofObject(whole);
     setuid = Inodes.hasSetId(attributes.getMode());
     capability = !attributes.getCapability().isEmpty();
+    truncated = false;
     grantedSize = attributes.getSize();
     cycles.durable().onGranted();
     if (unleased == null || buffer.isSizeLeftToMembers()) {
@@ -293,6 +297,7 @@ public final class FileWrites implements LeaseUser {
    * @param again see {@link Refresher#set}
    */
   void finishAtMaster(LockOp<Attributes> op, Token token, SetAttributes change, Runnable again) {
+    truncated |= change.hasSize();
     if (Inodes.maySetPrivileges(change)) {
       setuid = true;
     }
@@ -386,7 +391,7 @@ public final class FileWrites implements LeaseUser {
   /** The next writer would wait for this sync (I15). Now it runs beside the size report. */
   @Override
   public void onHandingOver() {
-    if (buffer.receivedSize() != grantedSize && cycles.durable().hasUnsynced()) {
+    if ((truncated || buffer.receivedSize() != grantedSize) && cycles.durable().hasUnsynced()) {
       RareBranch.LENGTH_SYNCED_AHEAD.reach();
       shared.transactions().syncAhead(lease.file());
     }

@@ -7,6 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.locks.LockSpec;
+import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.raft.ReplicatedLog;
@@ -35,8 +36,11 @@ abstract class SharingCase extends ReadersCase {
 
   long inode;
 
-  /** The flushes of one member during calls of {@link #closeFile}. */
+  /** The flushes of one member during truncations and closes. */
   long awaitedFlushes;
+
+  /** When close(2) last returned. No program waits for the release that follows. */
+  long closedNs;
 
   private ReplicatedLog log;
 
@@ -104,7 +108,7 @@ abstract class SharingCase extends ReadersCase {
     return null;
   }
 
-  /** What PHP does to the file of a session. */
+  /** What PHP 8.2 does to the file of a session. */
   Void updateSession(MountNode mount) throws Outcome {
     long handle = openByName(mount);
     mount.vfs().attributes(inode);
@@ -115,6 +119,9 @@ abstract class SharingCase extends ReadersCase {
     assertThat(locked).isCompletedWithValue(ErrorCode.OK);
     int size = (int) mount.vfs().attributes(inode).getSize();
     mount.vfs().files().read(handle, 0, ByteBuffer.allocate(4096));
+    long before = flushes();
+    mount.vfs().setAttributes(ROOT, inode, handle, new AttributeChange().size(0));
+    awaitedFlushes += flushes() - before;
     mount.vfs().files().write(handle, 0, ByteBuffer.allocate(size), false);
     closeFile(mount, handle);
     return null;
@@ -132,6 +139,7 @@ abstract class SharingCase extends ReadersCase {
     mount.vfs().files().flush(handle);
     awaitedFlushes += flushes() - before;
     mount.vfs().locks().descriptorClosed(handle);
+    closedNs = nowNs();
     mount.vfs().locks().close(handle);
     mount.vfs().files().release(handle);
   }

@@ -6,6 +6,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.metadata.server.names.Mutations;
 import io.lockstep.metadata.server.names.Queries;
 import io.lockstep.replication.writes.FileWrites;
 import java.nio.ByteBuffer;
@@ -20,7 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Holds what a program waits for when a closed file comes from another mount (P42). */
 class TurnStepsTest extends SharingCase {
-  private static final long ROUND_TRIP_NS = 4 * MS;
+  private static final long ROUND_TRIP_NS = 3 * MS;
   private static final int TURNS = 40;
 
   /** These fill the caches, and do not count. */
@@ -32,13 +33,13 @@ class TurnStepsTest extends SharingCase {
   @ParameterizedTest
   @CsvSource({"0.2, 7", "0.8, 6"})
   void append(double pauseSeconds, int roundTrips) {
-    assertCosts(roundTrips, turns(pauseSeconds, mount -> () -> appendLine(mount)));
+    assertCosts(roundTrips, 1, turns(pauseSeconds, mount -> () -> appendLine(mount)));
   }
 
   @ParameterizedTest
-  @CsvSource({"0.001, 12", "0.2, 12", "0.8, 10"})
+  @CsvSource({"0.001, 12", "0.2, 12", "0.8, 11"})
   void phpSession(double pauseSeconds, int roundTrips) {
-    assertCosts(roundTrips, turns(pauseSeconds, mount -> () -> updateSession(mount)));
+    assertCosts(roundTrips, 2, turns(pauseSeconds, mount -> () -> updateSession(mount)));
   }
 
   /** The rests keep the post-ops of earlier turns away, which would sync the length, too. */
@@ -109,6 +110,18 @@ class TurnStepsTest extends SharingCase {
         test -> test.phpSession(0.001, 12));
   }
 
+  static Stream<Patch> slowerSessions() {
+    return Stream.of(
+        Patch.of(Mutations.class, "isLeasedResize(request) ?", "false ?"),
+        Patch.of("io.lockstep.replication.leases.WriteTurns", "lockedToWrite && changed", "false"));
+  }
+
+  @ParameterizedTest
+  @MethodSource("slowerSessions")
+  void slowerSessionIsCaught(Patch mutant) {
+    assertCaught(mutant, TurnStepsTest::new, test -> test.phpSession(0.2, 12));
+  }
+
   @Test
   void holdingALockedFileIsCaught() {
     assertCaught(
@@ -135,10 +148,10 @@ class TurnStepsTest extends SharingCase {
   }
 
   /** Stamps and post-ops run on timers, and add a step to a few turns. */
-  private static void assertCosts(int roundTrips, List<Cost> turns) {
+  private static void assertCosts(int roundTrips, int entries, List<Cost> turns) {
     assertThat(turns).filteredOn(cost -> cost.roundTrips > roundTrips).hasSizeLessThan(3);
     assertThat(turns)
-        .filteredOn(cost -> cost.entries == 1 && cost.flushes == 1)
+        .filteredOn(cost -> cost.entries == entries && cost.flushes == 1)
         .hasSizeGreaterThan(turns.size() * 2 / 3);
   }
 
@@ -156,6 +169,8 @@ class TurnStepsTest extends SharingCase {
   private Cost cost(Call<?> call) throws Outcome {
     long before = entries();
     awaitedFlushes = 0;
-    return new Cost(durationNs(call) / ROUND_TRIP_NS, entries() - before, awaitedFlushes);
+    long startNs = nowNs();
+    call.run();
+    return new Cost((closedNs - startNs) / ROUND_TRIP_NS, entries() - before, awaitedFlushes);
   }
 }

@@ -415,7 +415,7 @@ public final class Mutations {
               "inode " + created.getAttributes().getInode() + " is gone already"));
       return;
     }
-    Set<Long> directories = touched.getOrDefault(id, Set.of());
+    Set<Long> directories = isLeasedResize(request) ? Set.of() : touched.getOrDefault(id, Set.of());
     countUnrecalled(directories, 1);
     Attributes made =
         created.getCreated() ? created.getAttributes() : Attributes.getDefaultInstance();
@@ -437,6 +437,11 @@ public final class Mutations {
                 answer(id, unlessLeased(code, last));
               });
         });
+  }
+
+  /** As with a write, the grant of the lease has taken the file out of all other caches (P42). */
+  private static boolean isLeasedResize(Request request) {
+    return request.getSetAttributes().hasSize() && request.getSetAttributes().hasToken();
   }
 
   private static Reply unlessLeased(ErrorCode recall, Reply reply) {
