@@ -19,7 +19,7 @@ import java.util.stream.IntStream;
  *   256 x (synced inode 8 | its rank 8) | for each occasion: count 8 | 65,536 x lost inode 8
  * </pre>
  *
- * <p>The synced inodes are guarded by its own lock. The losses are confined to one thread.
+ * <p>Guarded by its own lock, but for the losses, which only one thread notes.
  */
 final class QueueNotes {
   // These are part of the format.

@@ -185,6 +185,10 @@ class NamesIT extends ClusterCase {
         "the kernel keeps the names",
         20,
         () -> {
+          // Only a name that paths go through is lent.
+          for (int i = 0; i < 2; i++) {
+            assertThat(directory.resolve("absent")).doesNotExist();
+          }
           long before = sleeps();
           for (int i = 0; i < calls; i++) {
             Posix.stat(directory.toString());
