@@ -205,6 +205,34 @@ class RebuiltVersionsTest {
   }
 
   @Test
+  void copyIsHealedWholeFromASourceThatLacksItsMark() {
+    for (int source = 0; source < 2; source++) {
+      try (RebuildCase scene = new RebuildCase(0)) {
+        String late = scene.it.cluster.members(scene.config()).get(source).address();
+        scene.third.kill(false);
+        scene.write(0, 1);
+        scene.snapshot();
+        scene.it.pass(3);
+        Delays.Delay heal = scene.delays.delay((to, r) -> r.getListMarks().getForMember() != 0);
+        Delays.Delay mark =
+            scene.delays.delay(
+                (to, r) -> to.equals(late) && r.getSealObject().getMissedByCount() > 0);
+        scene.third.start();
+        scene.it.cluster.await("the heal", 20, () -> !heal.late().isEmpty());
+        scene.startWrite(1, 1);
+        scene.it.cluster.await("the copy", 3, () -> !mark.late().isEmpty());
+        scene.it.pass(0.1);
+        Delays.Delay report = scene.delays.delay((to, request) -> request.hasReportHealed());
+        scene.delays.end(heal, scene.it);
+
+        assertThat(report.late()).as("the end of the heal").isNotEmpty();
+        scene.delays.end(report, scene.it);
+        scene.assertEqualCopies();
+      }
+    }
+  }
+
+  @Test
   void versionsOfAHealedImageLeaveNoMarks() {
     try (RebuildCase scene = new RebuildCase(1)) {
       StorageNode healing = scene.spares.get(0);
