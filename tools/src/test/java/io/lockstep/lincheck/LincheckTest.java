@@ -51,6 +51,7 @@ class LincheckTest {
           "fs.names.NameCache",
           "fs.handles.OpenInodes",
           "lockd.server.NameServer",
+          "wire.master.FileCounts",
           "wire.master.Leader",
           "wire.master.Sequences",
           "metadata.raft.LeaderLease",
@@ -74,6 +75,7 @@ class LincheckTest {
           "storage.store.Loans",
           "storage.store.DiskSpace",
           "tools.health.DiskVerdict",
+          "tools.metrics.FileWatch",
           "wire.netty.SessionConnectionTable");
 
   private static final boolean LONG_RUN = Boolean.getBoolean("lincheck.lockless");

@@ -3,7 +3,6 @@ package io.lockstep.wire.master;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.wire.message.FileReport;
 import io.lockstep.wire.message.FileWork;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,13 +19,6 @@ public final class FileCounts {
 
   private static final int COUNTED_MAX = 1024;
   private static final int BYTES_PER_OPERATION = 64 * 1024;
-
-  private static final Comparator<FileWork.Builder> BY_WEIGHT =
-      Comparator.comparingDouble(
-          file ->
-              weight(
-                  (double) file.getOperations(),
-                  (double) file.getReadBytes() + file.getWrittenBytes()));
 
   private final Object lock = new Object();
 
@@ -90,6 +82,14 @@ public final class FileCounts {
 
   @GuardedBy("lock")
   private List<FileWork.Builder> busiest(int count) {
-    return byInode.values().stream().sorted(BY_WEIGHT.reversed()).limit(count).toList();
+    return byInode.values().stream()
+        .sorted((a, b) -> Double.compare(weightOf(b), weightOf(a)))
+        .limit(count)
+        .toList();
+  }
+
+  private static double weightOf(FileWork.Builder file) {
+    return weight(
+        (double) file.getOperations(), (double) file.getReadBytes() + file.getWrittenBytes());
   }
 }
