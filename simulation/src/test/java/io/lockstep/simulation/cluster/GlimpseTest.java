@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
@@ -64,6 +65,30 @@ class GlimpseTest extends SharingCase {
       append(handle);
       assertThat(stat().get()).isEqualTo(on(writer, () -> writer.vfs().attributes(inode)));
     }
+  }
+
+  @Test
+  void writeIntoAHoleIsCountedFirst() {
+    startWriting();
+    on(writer, () -> writer.vfs().setAttributes(ROOT, inode, new AttributeChange().size(1 << 20)));
+    // Under its next lease, the writer does not know where the holes are.
+    on(mount(2), () -> appendLine(mount(2)));
+    on(writer, () -> writer.vfs().files().write(handle, 2 << 20, ByteBuffer.allocate(1), false));
+
+    long shown = stat().get().getAllocated();
+
+    assertThat(shown).isEqualTo(3L * Limits.BLOCK_BYTES);
+  }
+
+  @Test
+  void glimpseOfUncountedBlocksIsCaught() {
+    assertCaught(
+        Patch.of(
+            "io.lockstep.replication.client.LeasePushes",
+            "doubtfulBytes() == 0",
+            "doubtfulBytes() >= 0"),
+        GlimpseTest::new,
+        GlimpseTest::writeIntoAHoleIsCountedFirst);
   }
 
   @Test
