@@ -221,7 +221,7 @@ final class LookupResults {
     }
     changed.getFilesList().forEach(names::forgetAttributes);
     Directory directory = names.directory(inode);
-    if (directory != null) {
+    if (directory != null && !changed.getOnlyWriter()) {
       names.forgetEntries(directory, changed.getNamesList());
     }
     return true;

@@ -46,14 +46,13 @@ final class DirectoriesInUse {
   }
 
   /**
-   * Each new writer of a file causes a notice without names. If those ended the lease, a directory
-   * whose files change hands would never be cached (P42).
+   * Each new writer of a file causes a notice. If those ended the lease, a directory whose files
+   * change hands would never be cached (P42).
    */
   boolean keepsLease(long directory, ChangedEntries changed, long nowNs) {
-    boolean onlyFiles = changed.getNamesCount() == 0 && changed.getFilesCount() > 0;
     synchronized (usedNs) {
       return isRecent(usedNs, directory, nowNs)
-          || (onlyFiles && isRecent(askedNs, directory, nowNs));
+          || (changed.getOnlyWriter() && isRecent(askedNs, directory, nowNs));
     }
   }
 

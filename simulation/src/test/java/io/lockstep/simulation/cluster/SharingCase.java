@@ -127,8 +127,9 @@ abstract class SharingCase extends ReadersCase {
     return null;
   }
 
-  /** The kernel looks the name up, and asks again for its check of permissions. */
+  /** The kernel checks the permissions of the directory and of the file that it finds there. */
   long openByName(MountNode mount) throws Outcome {
+    mount.vfs().attributes(root);
     mount.vfs().lookup(root, NAME);
     mount.vfs().attributes(inode);
     return mount.vfs().files().open(ROOT, inode, OpenMode.READ_WRITE);

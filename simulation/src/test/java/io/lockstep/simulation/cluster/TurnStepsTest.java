@@ -29,15 +29,15 @@ class TurnStepsTest extends SharingCase {
 
   private record Cost(long roundTrips, long entries, long flushes) {}
 
-  /** After the longer pause, a mount has forgotten the file, so its open brings the lease. */
+  /** After the longer pause, a mount has released the directory, but its open brings the lease. */
   @ParameterizedTest
-  @CsvSource({"0.2, 7", "0.8, 6"})
+  @CsvSource({"0.2, 7", "0.8, 7"})
   void append(double pauseSeconds, int roundTrips) {
     assertCosts(roundTrips, 1, turns(pauseSeconds, mount -> () -> appendLine(mount)));
   }
 
   @ParameterizedTest
-  @CsvSource({"0.001, 12", "0.2, 12", "0.8, 11"})
+  @CsvSource({"0.001, 12", "0.2, 12", "0.8, 12"})
   void phpSession(double pauseSeconds, int roundTrips) {
     assertCosts(roundTrips, 2, turns(pauseSeconds, mount -> () -> updateSession(mount)));
   }
@@ -85,6 +85,7 @@ class TurnStepsTest extends SharingCase {
   static Stream<Patch> slowerAppends() {
     return Stream.of(
         Patch.of("io.lockstep.replication.client.LeasePushes", "(isUnused(file) &&", "(false &&"),
+        Patch.of("io.lockstep.fs.names.LookupResults", "!changed.getOnlyWriter()", "true"),
         Patch.of(Queries.class, "grant.setHeldElsewhere(false);", ""));
   }
 
@@ -105,7 +106,7 @@ class TurnStepsTest extends SharingCase {
   @Test
   void releasingTheDirectoryForEachWriterIsCaught() {
     assertCaught(
-        Patch.of("io.lockstep.fs.vfs.DirectoriesInUse", "(onlyFiles &&", "(false &&"),
+        Patch.of("io.lockstep.fs.vfs.DirectoriesInUse", "(changed.getOnlyWriter() &&", "(false &&"),
         TurnStepsTest::new,
         test -> test.phpSession(0.001, 12));
   }

@@ -35,14 +35,15 @@ final class EntryChanges {
                 : List.of(done.getMoved()));
       }
       case LINK_INODE, SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR ->
-          ofAttributes(reply.getAttributes().getAttributes());
+          of(List.of(), List.of(reply.getAttributes().getAttributes()));
       default -> null;
     };
   }
 
-  /** The same for a change of the attributes of this inode. */
-  static @Nullable ChangedEntries ofAttributes(Attributes inode) {
-    return of(List.of(), List.of(inode));
+  /** The same for the grant of an exclusive lease on this inode (P42). */
+  static @Nullable ChangedEntries ofNewWriter(Attributes inode) {
+    ChangedEntries changed = of(List.of(), List.of(inode));
+    return changed == null ? null : changed.toBuilder().setOnlyWriter(true).build();
   }
 
   private static @Nullable ChangedEntries of(List<ByteString> names, List<Attributes> inodes) {

@@ -71,7 +71,7 @@ record LeasedAttributes(HeldSizes sizes, QueryThreads threads, DelegationRecalls
               asked.session,
               asked.exclusive ? covering : Set.of(),
               // A reader changes nothing, and so waits for no earlier change of the file.
-              asked.exclusive ? EntryChanges.ofAttributes(file) : null,
+              asked.exclusive ? EntryChanges.ofNewWriter(file) : null,
               WAIT_NS,
               code -> asked.then.accept(new Master.Inode(code, file)));
     }
