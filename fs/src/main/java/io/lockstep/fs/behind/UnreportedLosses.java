@@ -91,8 +91,9 @@ public final class UnreportedLosses {
   public List<Long> dueAt(Occasion occasion) {
     lock.lock();
     try {
-      return unreported.keySet().stream()
-          .filter(inode -> unreported.get(inode).contains(occasion))
+      return unreported.entrySet().stream()
+          .filter(each -> each.getValue().contains(occasion))
+          .map(Map.Entry::getKey)
           .toList();
     } finally {
       lock.unlock();
