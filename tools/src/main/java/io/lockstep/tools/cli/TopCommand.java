@@ -52,8 +52,9 @@ final class TopCommand implements Callable<Integer> {
   @Option(
       names = "--files",
       description =
-          "show the busiest files of the last 5 s instead, and those that change hands between"
-              + " mounts most often (TURNS/S)")
+          "show the busiest files instead, and those that change hands between"
+              + " mounts most often (TURNS/S); counting begins with this command, and the rates"
+              + " cover at most the last 5 s")
   private boolean files;
 
   @Override
