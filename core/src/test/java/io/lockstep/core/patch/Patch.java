@@ -106,9 +106,13 @@ public final class Patch {
 
   /** Returns the answer with this patch. Calls may share a loader. */
   public <T> T call(Question<T> question) {
-    try (Redefinition inPlace = Redefinition.tryApply(classes())) {
-      if (inPlace != null) {
+    Redefinition inPlace = Redefinition.tryApply(classes());
+    if (inPlace != null) {
+      try {
         return checked(question::ask, () -> true);
+      } finally {
+        // If this fails, the patch stays for later tests. The expected failure must not hide that.
+        inPlace.close();
       }
     }
     PatchLoader loader = loader();

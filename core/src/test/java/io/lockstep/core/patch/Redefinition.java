@@ -43,6 +43,10 @@ final class Redefinition implements AutoCloseable {
         }
         // This initializes the class, so that its static fields keep nothing of the patch.
         Class<?> type = Class.forName(each.getKey());
+        if (type.isRecord() && !type.isMemberClass()) {
+          // Java 17 may refuse the way back: it sees a changed signature in generic components.
+          return null;
+        }
         originals.add(new ClassDefinition(type, original));
         patched.add(new ClassDefinition(type, each.getValue()));
       }
