@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class LinkPadding<P> {
   /** More than a jumbo frame, but little enough for TCP to send without a further round trip. */
-  private static final ByteString FRAME = ByteString.copyFrom(new byte[10 << 10]);
+  public static final ByteString FRAME = ByteString.copyFrom(new byte[10 << 10]);
 
   private final long periodNs;
   private final Map<P, Long> passedNs = new ConcurrentHashMap<>();

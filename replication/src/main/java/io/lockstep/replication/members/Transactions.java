@@ -5,6 +5,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.replication.transaction.Transaction;
 import io.lockstep.replication.transaction.TransactionEffect;
+import io.lockstep.wire.LinkPadding;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjects;
@@ -71,12 +72,19 @@ public final class Transactions {
         && running.stream().anyMatch(transaction -> transaction.unansweredForNs(set) >= STUCK_NS);
   }
 
-  /** Internal. {@code then} runs when all members have answered a request about this object. */
+  /**
+   * Internal. {@code then} runs when all members have answered a request about this object. It is
+   * padded, so that it does not pass a link that loses writes (P8).
+   */
   public void probe(FileId file, Runnable then) {
     SyncObjects.Builder sync = SyncObjects.newBuilder().setSet(file.set()).addInodes(file.inode());
     run(
         file.set(),
-        (epoch, absent) -> Request.newBuilder().setSyncObjects(sync.setEpoch(epoch)).build(),
+        (epoch, absent) ->
+            Request.newBuilder()
+                .setSyncObjects(sync.setEpoch(epoch))
+                .setPadding(LinkPadding.FRAME)
+                .build(),
         Payload.EMPTY,
         done -> then.run());
   }
