@@ -284,6 +284,34 @@ class VoteTest {
   }
 
   @Test
+  void copyThatWasHealedUnderAMarkIsScrubbed() {
+    try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
+      StorageNode node = it.cluster.storages().get(0);
+      node.kill(false);
+      it.hold(Request::hasClearDirty);
+      it.first.run(file -> file.append(OLD).write(64 << 10, "end").fsync());
+      node.start();
+      it.cluster.await("the heal", 10, () -> it.cluster.masters().config().readers().size() == 3);
+      it.pass(0.1);
+      node.disk().pagesToDamage(OLD.getBytes(UTF_8)).get(0).breakSector();
+
+      Request.Builder scrub = Request.newBuilder();
+      scrub.getScrubReplicasBuilder().setStart(true);
+      it.cluster.ask(node.address(), scrub.build(), reply -> {});
+      it.pass(2);
+
+      assertThat(node.disk().badSectors()).as("bad sectors in the file").isZero();
+    }
+  }
+
+  @Test
+  void scrubbingOnlyClearedCopiesIsCaught() {
+    assertCaught(
+        Patch.of("io.lockstep.storage.server.repair.ObjectScrub", "&& object.exists()", "&& false"),
+        () -> new VoteTest().copyThatWasHealedUnderAMarkIsScrubbed());
+  }
+
+  @Test
   void wrongQuorumsAreCaught() {
     assertCaught(
         Patch.of(BlockQuorum.class, ">= quorum", "> quorum"),

@@ -181,7 +181,10 @@ final class ObjectScrub {
     }
     sound &= !object.marks().healing() && new Doubts(object).within(step).isEmpty();
     metUnsynced |= object.isUnsynced() && !object.marks().tombstone();
-    if (object.marks().tombstone() || !object.marks().present()) {
+    // If a heal has made the file under a dirty mark, the record names it only after the clear.
+    boolean hasBytes =
+        object.marks().present() || (object.marks().dirty() != null && object.exists());
+    if (object.marks().tombstone() || !hasBytes) {
       return new Found(Copy.READ, List.of(step), List.of(), -1);
     }
     object.refresh();
