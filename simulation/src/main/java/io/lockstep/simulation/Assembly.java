@@ -128,7 +128,10 @@ final class Assembly {
         () -> new OrderlyStops(run, pool, faults, OrderlyStops.Mode.AMONG_FAULTS));
     addIf(has(Feature.HANDOVERS), () -> new Handovers(run, faults));
     addIf(run.variants().hasMoves(), () -> new DiskChurn(run));
-    addIf(has(Workload.AGED_FILE), () -> new RottingDisk(run, aged));
+    // Those stops promise no error, but may leave a damaged block as the only one in reach.
+    addIf(
+        has(Workload.AGED_FILE) && !has(Feature.ONLY_ORDERLY_STOPS),
+        () -> new RottingDisk(run, aged));
     addIf(has(Feature.CLASSES), () -> new ClassChurn(run));
   }
 

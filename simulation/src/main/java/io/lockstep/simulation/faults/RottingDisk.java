@@ -6,6 +6,7 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.disk.StoredPage;
 import io.lockstep.simulation.invariants.Convergence;
+import io.lockstep.simulation.invariants.MarkRows;
 import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
 import io.lockstep.simulation.work.AgedFile;
@@ -14,8 +15,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Damages the old blocks of an {@link AgedFile} on one disk, while it is written and other faults
- * strike. The promise ends only if that disk becomes the last member in step, since no other one
- * can vote then (P37). Confined to the thread of the simulation.
+ * strike. The promise ends only if that disk has the last copy in step that is neither lost nor
+ * missing, since no other one can vote then (P37). Confined to the thread of the simulation.
  */
 public final class RottingDisk implements Part {
   private static final long PAUSE_NS_MAX = TimeUnit.SECONDS.toNanos(4);
@@ -27,6 +28,7 @@ public final class RottingDisk implements Part {
   private boolean active;
   private long dueNs;
   private int injuries;
+  private long appliedIndex;
 
   public RottingDisk(Run run, AgedFile file) {
     this.cluster = run.cluster();
@@ -37,6 +39,7 @@ public final class RottingDisk implements Part {
 
   @Override
   public void prepare() {
+    cluster.time().watch(this::afterEvent);
     look();
   }
 
@@ -61,11 +64,25 @@ public final class RottingDisk implements Part {
     return injuries;
   }
 
+  /** A whole heal may fit between two looks. */
+  private void afterEvent() {
+    if (cluster.masters().isLeading() && cluster.masters().appliedIndex() != appliedIndex) {
+      appliedIndex = cluster.masters().appliedIndex();
+      checkVoters();
+    }
+  }
+
+  private void checkVoters() {
+    if (file.isPromised() && cluster.masters().configs().stream().anyMatch(this::dependsOnVictim)) {
+      cluster.time().note(victim.host().name(), "is the last voter, though its disk rots");
+      file.withdrawPromise();
+    }
+  }
+
   private void look() {
     long nowNs = cluster.time().nowNs();
-    if (cluster.masters().configs().stream().anyMatch(this::dependsOnVictim)) {
-      cluster.time().note(victim.host().name(), "is the last member in step, though its disk rots");
-      file.withdrawPromise();
+    checkVoters();
+    if (!file.isPromised()) {
       return;
     }
     if (active && nowNs >= dueNs) {
@@ -76,7 +93,12 @@ public final class RottingDisk implements Part {
   }
 
   private boolean dependsOnVictim(SetConfig set) {
-    return set.readers().stream().allMatch(member -> member.daemon().equals(victim.id()));
+    return cluster.members(set).stream()
+        .filter(node -> set.readers().contains(set.memberOn(node.id())))
+        .allMatch(
+            node ->
+                node == victim
+                    || MarkRows.current(node, set.set(), file.inode()).copy().isUntrusted());
   }
 
   private void injure() {

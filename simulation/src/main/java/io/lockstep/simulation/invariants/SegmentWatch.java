@@ -4,6 +4,7 @@ import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.TokenMessage;
 import java.util.HashMap;
 import java.util.Map;
@@ -15,7 +16,8 @@ import java.util.function.BiConsumer;
  */
 final class SegmentWatch {
   /** The token of a segment's last report, and what backups saw of its file then. */
-  private record Seen(TokenMessage token, long reign, long restore, long changes) {}
+  private record Seen(
+      TokenMessage token, long reign, long restore, RevertRecord revert, long changes) {}
 
   private final Cluster cluster;
   private final BiConsumer<String, String> violated;
@@ -42,16 +44,21 @@ final class SegmentWatch {
     }
     // A restored log may repeat the reign, and counts the changes from its backup on.
     long restore = cluster.masters().read(state -> new StampTable(state).restoredNumber());
+    // A revert takes back the counts of settlings that have changed no byte.
+    long volume = cluster.masters().volume().getVolume();
+    RevertRecord revert = cluster.masters().catalogue(all -> all.snapshots(volume).getRevert());
     Seen now =
         new Seen(
             segment.getSizeToken(),
             cluster.masters().reign(),
             restore,
+            revert,
             file.getLayout().getChanges());
     Seen before = bySegment.put(segment.getInode(), now);
     if (before != null
         && before.reign == now.reign
         && before.restore == now.restore
+        && before.revert.equals(now.revert)
         && before.changes == now.changes
         && !before.token.equals(now.token)) {
       violated.accept(

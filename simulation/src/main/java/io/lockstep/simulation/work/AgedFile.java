@@ -33,6 +33,7 @@ public final class AgedFile implements Part {
   private final Run run;
   private final ApplicationPool pool;
   private boolean promised = true;
+  private long inode;
 
   public AgedFile(Run run, ApplicationPool pool) {
     this.run = run;
@@ -48,6 +49,10 @@ public final class AgedFile implements Part {
   /** More has failed than three replicas can make up for, so the old blocks may be wrong. */
   public void withdrawPromise() {
     promised = false;
+  }
+
+  public long inode() {
+    return inode;
   }
 
   public boolean isPromised() {
@@ -146,6 +151,7 @@ public final class AgedFile implements Part {
             app.vfs()
                 .files()
                 .create(Application.CALLER, app.root(), Application.bytes(NAME), 0644, DIRECT);
+        inode = file.attributes().getInode();
       }
       return file;
     }
