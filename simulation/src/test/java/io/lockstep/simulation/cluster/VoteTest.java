@@ -205,6 +205,34 @@ class VoteTest {
   }
 
   @Test
+  void healBeforeSettlingTakesNoDamageFromTheShorterOfTwo() {
+    for (int damaged = 0; damaged < 2; damaged++) {
+      try (Scene scene = new Scene()) {
+        scene.it.first.run(file -> file.write(8192, "new").fsync());
+        scene.writeTo(List.of(1 - damaged), file -> file.append(", and more").fsync());
+        scene.page(damaged, OLD).flipBit(1);
+        scene.it.cluster.network().swallow(Request.BodyCase.SETTLE_OBJECT);
+        scene.crashAndStart(2);
+        scene.it.pass(15);
+        scene.node(2).start();
+        scene.it.pass(5);
+        scene.it.cluster.network().deliver(Request.BodyCase.SETTLE_OBJECT);
+        scene.it.pass(30);
+
+        scene.assertEverywhere(OLD);
+        assertThat(scene.it.cluster.masters().config().readers()).hasSize(3);
+      }
+    }
+  }
+
+  @Test
+  void servingAgainstALongerCopyIsCaught() {
+    assertCaught(
+        Patch.of(VOTE, "others.size() == 1", "false"),
+        () -> new VoteTest().healBeforeSettlingTakesNoDamageFromTheShorterOfTwo());
+  }
+
+  @Test
   void halfSettledCopyThatIsKeptGetsAVote() {
     try (Scene scene = new Scene()) {
       scene.it.first.run(file -> file.write(8192, "new").fsync());

@@ -52,6 +52,15 @@ public record Ballot(ByteBuffer bytes, int proven, long copyBytes) {
     return best.slice(0, Math.min(length, best.limit()));
   }
 
+  /**
+   * Whether a longer copy has other bytes that match their checksum, while these do not. Either
+   * this block is damaged, or that copy has lost a truncation.
+   */
+  public boolean isContradictedBy(Ballot other) {
+    return other.copyBytes > copyBytes
+        && !against(List.of(new Ballot(other.bytes, other.proven, copyBytes))).equals(bytes);
+  }
+
   /** Whether so many of all copies decide. */
   public static boolean isMajority(long agreeing, int copies) {
     return 2 * agreeing > copies;

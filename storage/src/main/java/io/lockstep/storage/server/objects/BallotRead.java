@@ -60,6 +60,7 @@ public final class BallotRead extends RequestOperation {
     CastBallotReply.Builder ballot =
         CastBallotReply.newBuilder()
             .setSize(object.sizeBytes())
+            .setHalf(object.marks().healing())
             .setNewestToken(Convert.message(newest));
     if (request.getWithBytes()) {
       long end =

@@ -154,6 +154,9 @@ final class Vote {
       if (others.isEmpty() || new Doubts(object).within(new Range(at, at + BLOCK)).isEmpty()) {
         continue;
       }
+      if (own != null && awaitsSettling(own, others, cast.values())) {
+        return false;
+      }
       int length = (int) Math.min(BLOCK, object.sizeBytes() - at);
       ByteBuffer elected =
           own == null ? Ballot.replacing(length, object.sizeBytes(), others) : own.against(others);
@@ -168,6 +171,14 @@ final class Vote {
       }
     }
     return true;
+  }
+
+  /** Settling will take the longer of two copies whole, so this one must not spread before. */
+  private static boolean awaitsSettling(
+      Ballot own, List<Ballot> others, Collection<CastBallotReply> cast) {
+    return others.size() == 1
+        && own.isContradictedBy(others.get(0))
+        && cast.stream().noneMatch(CastBallotReply::getHalf);
   }
 
   private static Optional<Ballot> ballot(CastBallotReply reply, int index) {
@@ -218,7 +229,7 @@ final class Vote {
           if (Boolean.TRUE.equals(done)) {
             next.run();
           } else {
-            fail(code.isOk() ? "the copies differ, and are not sealed yet" : code.name());
+            fail(code.isOk() ? "the copies differ, and are not settled yet" : code.name());
           }
         });
   }
