@@ -56,6 +56,8 @@ public final class RottingDisk implements Part {
   /** Finds the damage that no read has met. */
   @Override
   public void check() {
+    // The first request may join a scrub that is half done, or come before a clone is finished.
+    new Convergence(cluster).scrub(victim);
     new Convergence(cluster).scrub(victim);
   }
 
