@@ -197,6 +197,9 @@ final class CopyWatch {
     }
     if (marks.isMissing() && !mayBeGivenUp(copy)) {
       report(copy, "I14 " + copy.host() + " has given up a good copy that missed nothing");
+    } else if (marks.isMissing()) {
+      // The pending mark that allows it may be on a disk that is not watched, and is cleared next.
+      absences.add(new Seat(copy.key(), member(copy).id()));
     }
     if (marks.isSettled()) {
       checkSums(copy, marks);
