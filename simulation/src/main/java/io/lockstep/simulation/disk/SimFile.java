@@ -199,8 +199,10 @@ final class SimFile implements SimFileSystem.Node {
     }
     for (Range range : ranges) {
       Range part = range.narrowedTo(0, current.length);
-      System.arraycopy(
-          stored, (int) part.offset(), current, (int) part.offset(), (int) part.length());
+      if (!part.isEmpty()) {
+        System.arraycopy(
+            stored, (int) part.offset(), current, (int) part.offset(), (int) part.length());
+      }
     }
   }
 
