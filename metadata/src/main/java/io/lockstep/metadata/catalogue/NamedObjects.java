@@ -90,6 +90,7 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
           new NamedObjects(List.of(), List.of(), r.getStatFilesystem().getVolume());
       // The default volume is that of the session.
       case LIST_SNAPSHOTS -> r.getListSnapshots().getVolume().isEmpty() ? NONE : null;
+      case LIST_CHANGES -> r.getListChanges().getVolume().isEmpty() ? NONE : null;
 
       case CLOSE_SESSION,
           CLOSE_INODES,

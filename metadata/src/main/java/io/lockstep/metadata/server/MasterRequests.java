@@ -32,6 +32,7 @@ final class MasterRequests {
           BodyCase.READ_DIRECTORIES,
           BodyCase.LIST_SNAPSHOTS,
           BodyCase.DIFF_SNAPSHOTS,
+          BodyCase.LIST_CHANGES,
           BodyCase.LOCATE_OBJECTS,
           BodyCase.FIND_SEGMENTS,
           BodyCase.MEASURE_SNAPSHOT);
@@ -86,7 +87,7 @@ final class MasterRequests {
 
   /** The feature level below which the request must not reach the log (P19). */
   static int neededLevel(Request request) {
-    if (request.hasSetQuota()) {
+    if (request.hasSetQuota() || request.hasListChanges()) {
       return FeatureLevel.SIXTH;
     }
     if (request.getSetAttributes().hasFlags()

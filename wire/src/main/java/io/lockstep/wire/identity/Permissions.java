@@ -43,6 +43,7 @@ public final class Permissions {
           LIST_XATTR,
           GET_QUOTA_ROOM,
           LOCATE_OBJECTS,
+          LIST_CHANGES,
           FIND_SEGMENTS,
           FIND_PATHS,
           ADD_SEGMENT,
@@ -88,7 +89,7 @@ public final class Permissions {
       // objects, to storage daemons
       case WRITE_OBJECT, WRITE_OBJECTS, WRITE_STAGED, TRUNCATE_OBJECT, ALLOCATE_OBJECT -> MOUNT;
       case STAGE_BYTES -> MOUNT_OR_STORAGE;
-      case READ_OBJECT, READ_OBJECTS, SEEK_OBJECT -> MOUNT;
+      case READ_OBJECT, READ_OBJECTS, SEEK_OBJECT, DIFF_OBJECTS, DIGEST_OBJECT -> MOUNT;
       case PRE_OP, CLEAR_DIRTY -> MOUNT_OR_MASTER;
       case SYNC_OBJECTS -> ALL_BUT_GUESTS;
       case STAT_OBJECT, LIST_MARKS, LIST_OBJECTS, HASH_OBJECT -> ALL_BUT_CLIENTS;
