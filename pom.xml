@@ -19,6 +19,7 @@
     <module>replication</module>
     <module>storage</module>
     <module>fs</module>
+    <module>mirror</module>
     <module>tools</module>
     <module>simulation</module>
     <module>repro</module>
@@ -160,6 +161,11 @@
       <dependency>
         <groupId>io.lockstep</groupId>
         <artifactId>lockstep-fs</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.lockstep</groupId>
+        <artifactId>lockstep-mirror</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -52,6 +52,10 @@
       <artifactId>lockstep-fs</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.lockstep</groupId>
+      <artifactId>lockstep-mirror</artifactId>
+    </dependency>
+    <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
     </dependency>

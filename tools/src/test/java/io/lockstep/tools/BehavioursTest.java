@@ -32,7 +32,7 @@ class BehavioursTest {
    */
   private static final Pattern CLASS =
       Pattern.compile(
-          "`((?:core|wire|lockd|metadata|replication|storage|fs|tools|simulation|system)[a-z.]*"
+          "`((?:core|wire|lockd|metadata|replication|storage|fs|mirror|tools|simulation|system)[a-z.]*"
               + "\\.[A-Z]\\w*)(?:#(\\w+))?`");
 
   private static final Pattern RULE = Pattern.compile("(?m)^## ([IP]\\d+) ");

@@ -33,6 +33,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 class ModulesTest {
   private static final String ROOT = "io.lockstep.";
 
+  private static final Set<String> PRODUCT =
+      Set.of("mirror", "fs", "metadata", "lockd", "replication", "storage", "wire", "core");
+
   /** What each module may use besides itself, the JDK and third-party libraries. */
   private static final Map<String, Set<String>> ARROWS =
       Map.of(
@@ -43,8 +46,9 @@ class ModulesTest {
           "replication", Set.of("wire", "core"),
           "storage", Set.of("wire", "core"),
           "fs", Set.of("replication", "wire", "core"),
-          "simulation", Set.of("fs", "metadata", "lockd", "replication", "storage", "wire", "core"),
-          "tools", Set.of("fs", "metadata", "lockd", "replication", "storage", "wire", "core"));
+          "mirror", Set.of("fs", "replication", "wire", "core"),
+          "simulation", PRODUCT,
+          "tools", PRODUCT);
 
   /**
    * Classes of one package that use each other in a circle, or stand between two circles. Each has
