@@ -189,7 +189,7 @@ public final class MasterState {
       case ADVANCE_CLONE -> clones.advance(state, operation.getAdvanceClone(), nowNs);
       case KEEP_OBJECT -> snapshots.keep(state, operation.getKeepObject().getInode(), nowNs);
       case KEPT_OBJECT -> snapshots.kept(state, operation.getKeptObject(), nowNs);
-      case BODY_NOT_SET -> throw new AssertionError("the log has passed on an unknown operation");
+      case CHANGE_MIRROR, NOTE_MIRROR, FAIL_SWITCH, BODY_NOT_SET -> throw new AssertionError("the log has passed on an unknown operation");
     };
   }
 

@@ -152,6 +152,10 @@ public final class Permissions {
           REVOKE_IDENTITY ->
           ADMIN;
 
+      // mirrors, to the master; the kind of the session decides the rest
+      case CHANGE_MIRROR, LIST_MIRRORS -> ADMIN;
+      case ADVANCE_MIRROR, ASK_SOURCE -> MOUNT;
+
       // between masters
       case RAFT_MESSAGE, REPORT_MASTER -> MASTER;
       case JOIN_MASTERS, LIST_MASTERS, OPEN_CHECKPOINT, READ_CHECKPOINT -> MASTER_OR_ADMIN;
