@@ -3,6 +3,7 @@ package io.lockstep.core;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.Arrays;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
@@ -60,5 +61,11 @@ public final class Checksums {
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException("this JVM has no SHA-256", e);
     }
+  }
+
+  /** Internal. */
+  public static boolean areZeros(byte[] bytes) {
+    int last = bytes.length - 1;
+    return last < 0 || (bytes[0] == 0 && Arrays.equals(bytes, 0, last, bytes, 1, last + 1));
   }
 }

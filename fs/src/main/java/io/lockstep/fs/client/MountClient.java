@@ -6,10 +6,12 @@ import io.lockstep.core.Times;
 import io.lockstep.core.Totals;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.calls.Waiting;
 import io.lockstep.fs.handover.Handover;
 import io.lockstep.fs.handover.ShortcutNotes;
 import io.lockstep.fs.locks.FileLocks;
+import io.lockstep.fs.snapshots.SnapshotChanges;
 import io.lockstep.fs.vfs.Contents;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.fs.vfs.OperationLog.InFlight;
@@ -176,6 +178,12 @@ public final class MountClient {
 
   public ReplicationClient files() {
     return files;
+  }
+
+  /** Internal. Compares the snapshots of the volume. Call this after {@link #serve}. */
+  public SnapshotChanges changes() {
+    MasterCalls master = new MasterCalls(session, session.threads, times.operationNs(), null);
+    return new SnapshotChanges(master, files.objects(), vfs);
   }
 
   /** What the calls of programs wait for, if any do. Never blocks. */

@@ -93,7 +93,8 @@ public final class SnapshotDiff {
     return names.stream().limit(max).toList();
   }
 
-  private static List<byte[]> names(KvReader view, long directory, ByteString first, int max) {
+  /** Up to {@code max} names of a directory, from {@code first} on. */
+  static List<byte[]> names(KvReader view, long directory, ByteString first, int max) {
     List<byte[]> names = new ArrayList<>();
     view.scan(
         KeyLayout.name(directory, first),

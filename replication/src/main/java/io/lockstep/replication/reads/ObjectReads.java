@@ -9,6 +9,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.ReadBundle;
 import io.lockstep.wire.message.ReadObject;
 import io.lockstep.wire.message.ReadObjects;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SeekObject;
 import io.lockstep.wire.message.SeekObjectReply;
@@ -44,9 +45,14 @@ public final class ObjectReads {
   public LongPredicate watchEpoch(long set) {
     long used = epochMin(set);
     return epoch -> {
-      named.merge(set, epoch, Math::max);
+      onEpochNamed(set, epoch);
       return epoch <= used;
     };
+  }
+
+  /** Internal. Later reads wait for this epoch. */
+  public void onEpochNamed(long set, long epoch) {
+    named.merge(set, epoch, Math::max);
   }
 
   private long epochMin(long set) {
@@ -106,30 +112,37 @@ public final class ObjectReads {
    * The first offset of data, or of a hole, from {@code offset} on; {@link Long#MAX_VALUE} = none.
    */
   public long seek(FileId object, long offset, boolean hole) throws Outcome {
-    return repeat(() -> seekOnce(object, offset, hole));
+    SeekObject.Builder seek = SeekObject.newBuilder().setOffset(offset).setHole(hole);
+    SeekObjectReply found =
+        ask(object, context -> Request.newBuilder().setSeekObject(seek.setContext(context)).build())
+            .getSeekObject();
+    return found.hasOffset() ? found.getOffset() : Long.MAX_VALUE;
   }
 
-  private long seekOnce(FileId object, long offset, boolean hole) throws Outcome {
-    CompletableFuture<SeekObjectReply> answer = new CompletableFuture<>();
-    SeekObject.Builder seek = SeekObject.newBuilder().setOffset(offset).setHole(hole);
+  /** Internal. Asks a question whose answer has no payload. */
+  public Reply ask(FileId object, ReadRunner.Question question) throws Outcome {
+    return repeat(() -> askOnce(object, question));
+  }
+
+  private Reply askOnce(FileId object, ReadRunner.Question question) throws Outcome {
+    CompletableFuture<Reply> answer = new CompletableFuture<>();
     ReadRunner runner =
         new ReadRunner(
             session,
             members,
             object,
-            context -> Request.newBuilder().setSeekObject(seek.setContext(context)).build(),
+            question,
             epochMin(object.set()),
             (code, reply, payload) -> {
               payload.release();
               if (code.isOk()) {
-                answer.complete(reply.getSeekObject());
+                answer.complete(reply);
               } else {
                 answer.completeExceptionally(new Outcome(code, reply.getMessage()));
               }
             });
     session.run(runner::start);
-    SeekObjectReply found = session.await(answer);
-    return found.hasOffset() ? found.getOffset() : Long.MAX_VALUE;
+    return session.await(answer);
   }
 
   /** Reads whole objects, given with their sizes, in one message. Leaves out those that fail. */

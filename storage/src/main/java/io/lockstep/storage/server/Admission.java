@@ -83,7 +83,10 @@ final class Admission {
   }
 
   private static boolean isRead(BodyCase kind) {
-    return kind == BodyCase.READ_OBJECT || kind == BodyCase.SEEK_OBJECT;
+    return kind == BodyCase.READ_OBJECT
+        || kind == BodyCase.SEEK_OBJECT
+        || kind == BodyCase.DIFF_OBJECTS
+        || kind == BodyCase.DIGEST_OBJECT;
   }
 
   private void awaitEpoch(

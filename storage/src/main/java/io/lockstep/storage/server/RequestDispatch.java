@@ -13,6 +13,8 @@ import io.lockstep.storage.server.objects.BatchReply;
 import io.lockstep.storage.server.objects.Changes;
 import io.lockstep.storage.server.objects.ItemOperation;
 import io.lockstep.storage.server.objects.Listings;
+import io.lockstep.storage.server.objects.ObjectDiff;
+import io.lockstep.storage.server.objects.ObjectDigests;
 import io.lockstep.storage.server.objects.Reads;
 import io.lockstep.storage.server.objects.RequestOperation;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
@@ -38,6 +40,7 @@ import io.lockstep.wire.message.SealObject;
 import io.lockstep.wire.message.SettleObject;
 import io.lockstep.wire.message.SyncObjects;
 import java.io.IOException;
+import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /** Creates the operation for each request about objects. Immutable. */
@@ -66,6 +69,7 @@ final class RequestDispatch {
   private final RunningVotes votes;
   private final Relay relay;
   private final BatchRoom batches = new BatchRoom(Pool.NAMED_OBJECTS.capacity());
+  private final Semaphore comparedBytes = new Semaphore(ObjectDiff.HELD_BYTES_MAX);
 
   RequestDispatch(DaemonContext context, Listings listings, Relay relay) {
     this.context = context;
@@ -101,6 +105,8 @@ final class RequestDispatch {
       case ALLOCATE_OBJECT -> scope(r.getAllocateObject().getContext());
       case READ_OBJECT -> scope(r.getReadObject().getContext());
       case SEEK_OBJECT -> scope(r.getSeekObject().getContext());
+      case DIFF_OBJECTS -> scope(r.getDiffObjects().getContext());
+      case DIGEST_OBJECT -> scope(r.getDigestObject().getContext());
       case SYNC_OBJECTS -> at(r.getSyncObjects().getSet(), r.getSyncObjects().getEpoch());
       case CLEAR_DIRTY -> at(r.getClearDirty().getSet(), r.getClearDirty().getEpoch());
       case SEAL_OBJECT -> at(r.getSealObject().getSet(), r.getSealObject().getEpoch());
@@ -156,6 +162,9 @@ final class RequestDispatch {
           submit(call, r.getReadObject().getContext(), Reads.read(call, r.getReadObject(), votes));
       case SEEK_OBJECT ->
           submit(call, r.getSeekObject().getContext(), Reads.seek(call, r.getSeekObject()));
+      case DIFF_OBJECTS ->
+          new ObjectDiff(context, call, r.getDiffObjects(), votes, comparedBytes).start();
+      case DIGEST_OBJECT -> new ObjectDigests(context, call, r.getDigestObject(), votes).start();
       case SEAL_OBJECT -> seal(r.getSealObject(), call);
       case STAT_OBJECT ->
           submit(call, r.getStatObject().getInode(), Reads.stat(call, r.getStatObject()));

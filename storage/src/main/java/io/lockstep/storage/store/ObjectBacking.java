@@ -181,14 +181,19 @@ final class ObjectBacking {
   }
 
   long seek(long offset, boolean hole) throws Outcome {
+    return seek(offset, hole, size);
+  }
+
+  /** As if the object ended at {@code end}, which is its size at most. */
+  long seek(long offset, boolean hole, long end) throws Outcome {
     if (inline != null) {
-      return hole ? Math.max(offset, size) : offset < size ? offset : Holes.NONE;
+      return hole ? Math.max(offset, end) : offset < end ? offset : Holes.NONE;
     }
     try {
       if (map != null) {
-        return new LayeredHoles(map, layers, path, size).next(offset, hole);
+        return new LayeredHoles(map, layers, path, end).next(offset, hole);
       }
-      return exists ? Holes.next(path, size, offset, hole) : hole ? offset : Holes.NONE;
+      return exists ? Holes.next(path, end, offset, hole) : hole ? offset : Holes.NONE;
     } catch (IOException e) {
       throw failed(e);
     }

@@ -619,7 +619,7 @@ public final class StoredObject {
     refresh();
   }
 
-  private void checkReadable() throws Outcome {
+  void checkReadable() throws Outcome {
     backing.checkUsable();
     if (marks.healing()) {
       throw new Outcome(ErrorCode.CORRUPT, "object " + key + " is being repaired");

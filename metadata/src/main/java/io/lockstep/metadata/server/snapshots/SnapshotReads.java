@@ -2,11 +2,13 @@ package io.lockstep.metadata.server.snapshots;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.NamedObjects;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.metadata.catalogue.SnapshotSurvival;
 import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.namespace.ChangeList;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.namespace.SnapshotDiff;
@@ -15,6 +17,8 @@ import io.lockstep.metadata.namespace.SnapshotView;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DiffSnapshots;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.ListChanges;
 import io.lockstep.wire.message.ListSnapshotsReply;
 import io.lockstep.wire.message.LocateObjectsReply;
 import io.lockstep.wire.message.MeasureSnapshot;
@@ -52,7 +56,8 @@ public final class SnapshotReads {
     return request.getSnapshot() != 0
         || request.hasListSnapshots()
         || request.hasMeasureSnapshot()
-        || request.hasDiffSnapshots();
+        || request.hasDiffSnapshots()
+        || request.hasListChanges();
   }
 
   public Reply read(KvReader state, Request request) {
@@ -60,6 +65,7 @@ public final class SnapshotReads {
       case LIST_SNAPSHOTS -> list(state, request);
       case MEASURE_SNAPSHOT -> measure(state, request.getMeasureSnapshot());
       case DIFF_SNAPSHOTS -> diff(state, request.getDiffSnapshots());
+      case LIST_CHANGES -> changes(state, request.getSession(), request.getListChanges());
       default -> query(state, request);
     };
   }
@@ -136,6 +142,52 @@ public final class SnapshotReads {
     long toId = to == null ? SnapshotDiff.PRESENT : to.getSnapshot();
     SnapshotDiff diff = new SnapshotDiff(state, all.getSnapshotsList(), from.getSnapshot(), toId);
     return Reply.newBuilder().setDiffSnapshots(diff.page(request, DIFF_KEYS_PER_ANSWER)).build();
+  }
+
+  private Reply changes(KvReader state, long session, ListChanges request) {
+    Catalogue catalogue = new Catalogue(state);
+    VolumeRecord volume =
+        request.getVolume().isEmpty()
+            ? catalogue.volume(volumeOf(catalogue, session))
+            : catalogue.volume(request.getVolume());
+    if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
+      return GONE;
+    }
+    List<SnapshotRecord> all = catalogue.snapshots(volume.getVolume()).getSnapshotsList();
+    SnapshotRecord base = readable(all, request.getBase());
+    SnapshotRecord target = readable(all, request.getTarget());
+    boolean lists = request.getKind() == ListChanges.Kind.DIRECTORY;
+    if (target == null || (base == null && !(lists && request.getBase() == 0))) {
+      return GONE;
+    }
+    long baseId = base == null ? 0 : base.getSnapshot();
+    if (baseId > target.getSnapshot()) {
+      return Replies.failure(
+          ErrorCode.INVALID_ARGUMENT,
+          "snapshot %s is newer than %s: name the older one first"
+              .formatted(base.getName(), target.getName()));
+    }
+    if (lists) {
+      SnapshotView view = new SnapshotView(state, all, target.getSnapshot());
+      Attributes directory = namespace.attributes(view, request.getDirectory());
+      if (directory == null
+          || directory.getVolume() != volume.getVolume()
+          || directory.getType() != FileType.DIRECTORY) {
+        return Replies.failure(
+            ErrorCode.STALE_HANDLE,
+            "snapshot %s has no directory %d".formatted(target.getName(), request.getDirectory()));
+      }
+    }
+    Reply early = SnapshotSurvival.refusal(catalogue, volume);
+    if (early != null) {
+      return early;
+    }
+    try {
+      ChangeList changes = new ChangeList(state, all, baseId, target.getSnapshot());
+      return Reply.newBuilder().setListChanges(changes.page(request, DIFF_KEYS_PER_ANSWER)).build();
+    } catch (Outcome e) {
+      return Replies.failure(e.code(), e.getMessage());
+    }
   }
 
   private Reply query(KvReader state, Request request) {
