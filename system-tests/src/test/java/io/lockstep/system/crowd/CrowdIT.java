@@ -27,6 +27,10 @@ class CrowdIT {
             "-XX:-UseSerialGC",
             "-XX:+UseG1GC",
             "-Xmx2g",
+            // A virtual machine can need seconds for the first use of so much memory. In a scene,
+            // that would stop all mounts at once.
+            "-Xms2g",
+            "-XX:+AlwaysPreTouch",
             "-XX:MaxDirectMemorySize=3g",
             "-Xss512k",
             "-Dlockstep.log=ERROR",

@@ -190,6 +190,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
   private void prepare(SocketChannel made) {
     SslContext tls = security.tls();
     Sockets.configure(made.config(), decoder, tls != null);
+    Sockets.sendOneFrameAtATime(made.config());
     if (tls != null) {
       made.pipeline().addLast(Tls.handler(tls, made));
     }

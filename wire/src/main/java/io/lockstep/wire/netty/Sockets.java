@@ -13,6 +13,9 @@ final class Sockets {
   /** With more than 2 MiB of unsent bytes, a channel is not writable until under 1 MiB is left. */
   private static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(1 << 20, 2 << 20);
 
+  private static final WriteBufferWaterMark CLIENT_WATER_MARK =
+      new WriteBufferWaterMark(128 << 10, 512 << 10);
+
   private static final int USER_TIMEOUT_MS = 15_000;
   private static final int KEEPALIVE_IDLE_S = 10;
   private static final int KEEPALIVE_INTERVAL_S = 3;
@@ -42,6 +45,15 @@ final class Sockets {
       config.setOption(EpollChannelOption.TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
       config.setOption(EpollChannelOption.TCP_KEEPCNT, KEEPALIVE_PROBES);
     }
+  }
+
+  /**
+   * Makes a client hand over its next large frame only when the kernel has nearly all of the last
+   * one. The socket's own buffer keeps the link busy. More would only be encrypted early, into
+   * further memory, by a loop that also has a session to renew.
+   */
+  static void sendOneFrameAtATime(ChannelConfig config) {
+    config.setWriteBufferWaterMark(CLIENT_WATER_MARK);
   }
 
   /**
