@@ -29,6 +29,7 @@ public final class AgentThread implements Agent, AutoCloseable {
   }
 
   private static final long CLOSE_TIMEOUT_MS = 5_000;
+  private static final int YIELDS_MAX = 3;
 
   private static final class Entry implements Timer, Comparable<Entry> {
     final long deadlineNs;
@@ -65,6 +66,9 @@ public final class AgentThread implements Agent, AutoCloseable {
   private final int inboxMax;
   private final FailureHandler failures;
   private final Thread thread;
+
+  /** Whether a caller's task runs. Only a hint, so it is read without the lock. */
+  private volatile boolean lent;
 
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition work = lock.newCondition();
@@ -121,13 +125,21 @@ public final class AgentThread implements Agent, AutoCloseable {
   }
 
   @Override
+  @SuppressWarnings("ThreadPriorityCheck") // Nothing depends on the yield but speed.
   public boolean tryRunHere(Runnable task) {
+    // A loan ends within microseconds, unless its borrower has lost the core, often to this caller.
+    // A refusal would wake the agent, and that makes the next callers fail, too.
+    for (int i = 0; lent && i < YIELDS_MAX; i++) {
+      Thread.yield();
+    }
     if (!tryBorrow()) {
       return false;
     }
+    lent = true;
     try {
       run(task);
     } finally {
+      lent = false;
       giveBack();
     }
     return true;

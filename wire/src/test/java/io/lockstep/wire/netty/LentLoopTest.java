@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Await;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.Lanes;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
@@ -136,6 +137,23 @@ class LentLoopTest {
 
     assertThat(lent).isFalse();
     assertThat(Await.join(Await.join(first)).code()).isEqualTo(ErrorCode.OK);
+  }
+
+  @Test
+  void aSecondBorrowerIsNoticed() {
+    Patch.of(
+            LentLoop.class,
+            "!runner.compareAndSet(null, Thread.currentThread())",
+            "runner.updateAndGet(now -> now == keeper ? now : Thread.currentThread()) == keeper")
+        .assertCaughtBy(
+            () -> {
+              LentLoopTest test = new LentLoopTest();
+              try {
+                test.loopHasOneBorrowerAtATime();
+              } finally {
+                test.close();
+              }
+            });
   }
 
   @Test

@@ -10,7 +10,10 @@ import java.util.concurrent.TimeUnit;
  */
 final class AgentLoans {
   private static final long SLOW_NS = TimeUnit.MILLISECONDS.toNanos(3);
-  private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(1);
+  private static final long PAUSE_MAX_NS = TimeUnit.SECONDS.toNanos(10);
+
+  /** Most slow loans have only lost their core for a moment, so the pause follows their length. */
+  private static final int PAUSE_FACTOR = 10;
 
   private final Agent agent;
   private volatile long pausedUntilNs;
@@ -28,7 +31,7 @@ final class AgentLoans {
     }
     long nowNs = agent.clock().nowNs();
     if (nowNs - beginNs > SLOW_NS) {
-      pausedUntilNs = nowNs + PAUSE_NS;
+      pausedUntilNs = nowNs + Math.min(PAUSE_MAX_NS, PAUSE_FACTOR * (nowNs - beginNs));
     }
     return true;
   }

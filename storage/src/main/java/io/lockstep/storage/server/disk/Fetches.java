@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
+import java.util.function.Predicate;
 
 /**
  * The prefetches of one disk agent that are under way. No two overlap, because the kernel would try
@@ -28,19 +29,18 @@ public final class Fetches {
 
   /** If a prefetch of nearby bytes is under way, returns true, and runs {@code then} after it. */
   boolean tryFollow(Prefetch next, Runnable then) {
-    for (Map.Entry<Prefetch, List<Runnable>> each : waiting.entrySet()) {
-      if (each.getKey().overlaps(next)) {
-        each.getValue().add(then);
-        return true;
-      }
-    }
-    return false;
+    return tryFollow(next::overlaps, then);
   }
 
-  /** Whether a prefetch that is under way might try a sector of these bytes. */
-  public boolean areNear(ObjectKey key, Range bytes) {
-    for (Prefetch each : waiting.keySet()) {
-      if (each.overlaps(key, bytes)) {
+  /** The same if a prefetch might try a sector of these bytes. */
+  public boolean tryFollow(ObjectKey key, Range bytes, Runnable then) {
+    return tryFollow(each -> each.overlaps(key, bytes), then);
+  }
+
+  private boolean tryFollow(Predicate<Prefetch> near, Runnable then) {
+    for (Map.Entry<Prefetch, List<Runnable>> each : waiting.entrySet()) {
+      if (near.test(each.getKey())) {
+        each.getValue().add(then);
         return true;
       }
     }

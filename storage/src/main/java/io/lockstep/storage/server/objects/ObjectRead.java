@@ -47,14 +47,17 @@ final class ObjectRead extends ClientRead {
       return false;
     }
     Range range = new Range(offset, offset + length);
-    // Asking for a block starts its read, which would try a bad sector once more (I16).
-    if (!object.isReadableAtOnce(range) || agent.fetches().areNear(key, range)) {
+    if (!object.isReadableAtOnce(range)) {
       return false;
     }
     try {
       checkRequest(agent);
       checkAlive(object);
       if (votes.holds(this, object, offset, length)) {
+        return true;
+      }
+      // Asking for a block starts its read, which would try a bad sector once more (I16).
+      if (agent.fetches().tryFollow(key, range, () -> agent.continueWith(this))) {
         return true;
       }
       Payload bytes = object.readAtOnce(offset, length);

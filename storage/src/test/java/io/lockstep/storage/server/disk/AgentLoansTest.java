@@ -7,12 +7,12 @@ import io.lockstep.core.ManualAgent;
 import io.lockstep.core.patch.Patch;
 import org.junit.jupiter.api.Test;
 
-/** A disk that makes even RWF_NOWAIT wait holds up an event loop once a second at most (P49). */
+/** A disk that makes even RWF_NOWAIT wait takes under a tenth of the event loops' time (P49). */
 class AgentLoansTest {
   @Test
-  void aSlowLoanIsTheLastForASecond() {
+  void aSlowLoanIsTheLastForTenTimesItsLength() {
     borrowSlowly();
-    Patch.of(AgentLoans.class, "pausedUntilNs = nowNs + PAUSE_NS;", "")
+    Patch.of(AgentLoans.class, "PAUSE_FACTOR * (nowNs - beginNs)", "0")
         .assertCaughtBy(AgentLoansTest::borrowSlowly);
   }
 
@@ -28,7 +28,7 @@ class AgentLoansTest {
     AgentLoans loans = new AgentLoans(agent);
     assertThat(loans.tryRunHere(() -> agent.pass(MILLISECONDS.toNanos(2)))).isTrue();
     assertThat(loans.tryRunHere(() -> agent.pass(MILLISECONDS.toNanos(4)))).isTrue();
-    agent.pass(MILLISECONDS.toNanos(999));
+    agent.pass(MILLISECONDS.toNanos(39));
     assertThat(loans.tryRunHere(() -> {})).isFalse();
     agent.pass(MILLISECONDS.toNanos(1));
     assertThat(loans.tryRunHere(() -> {})).isTrue();
