@@ -3,14 +3,41 @@ package io.lockstep.mirror;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.client.MasterSession;
+import io.lockstep.fs.client.MountClient;
 import io.lockstep.fs.client.MountRules;
 import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.session.ReplicationOptions;
+import io.lockstep.wire.message.MirrorOrder;
+import io.lockstep.wire.message.MirrorRecord;
+import io.lockstep.wire.message.OpenSession;
+import io.lockstep.wire.message.SessionKind;
+import io.lockstep.wire.message.SessionReply;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** Serves one mirrored volume. */
+/**
+ * Serves one mirrored volume, with one session at each site: runs its rounds and checks when they
+ * are due, and carries out the orders of commands (P51).
+ *
+ * <p>Any failure ends the worker and its sessions. So no late request of a failed try can meet the
+ * work of the next one, which a new worker begins at the logged position.
+ *
+ * <p>Confined to the thread that calls {@link #run}. Any thread may call {@link #stop}.
+ */
 public final class MirrorWorker {
-  /** Which volume is served, and by whom. Immutable. */
+  /**
+   * Which volume is served, and by whom. Immutable.
+   *
+   * @param random for the ids of pairs; it must not repeat those of another process
+   * @param checkpointNs how often the position is logged
+   */
   public record Options(
       String volume,
       String sourceVolume,
@@ -18,14 +45,163 @@ public final class MirrorWorker {
       int pid,
       ReplicationOptions replication,
       MountRules rules,
-      RandomGenerator random) {}
-
-  public MirrorWorker(
-      MasterSession source, MasterSession mirror, Threads threads, Options options) {}
-
-  public void run() throws Outcome {
-    throw new Outcome(ErrorCode.NOT_IMPLEMENTED, "rounds are not built yet");
+      RandomGenerator random,
+      long checkpointNs) {
+    /** With a position every 10 s. */
+    public Options(
+        String volume,
+        String sourceVolume,
+        String host,
+        int pid,
+        ReplicationOptions replication,
+        MountRules rules,
+        RandomGenerator random) {
+      this(volume, sourceVolume, host, pid, replication, rules, random, TimeUnit.SECONDS.toNanos(10));
+    }
   }
 
-  public void stop() {}
+  private static final Logger LOG = LoggerFactory.getLogger(MirrorWorker.class);
+  private static final long POLL_NS = TimeUnit.SECONDS.toNanos(1);
+
+  private final MasterSession source;
+  private final MasterSession mirror;
+  private final Threads threads;
+  private final Options options;
+  private final CompletableFuture<Void> stopped = new CompletableFuture<>();
+  private final Map<MasterSession, MountClient> clients = new IdentityHashMap<>();
+  private final LinkPacer link;
+  private final MirrorBooks books;
+
+  /** The orders that fail if the present work does. */
+  private List<Long> served = List.of();
+
+  /** Takes over two sessions that are not open yet. */
+  public MirrorWorker(
+      MasterSession source, MasterSession mirror, Threads threads, Options options) {
+    this.source = source;
+    this.mirror = mirror;
+    this.threads = threads;
+    this.options = options;
+    this.link = new LinkPacer(threads, stopped);
+    this.books = new MirrorBooks(mirror, source, options.sourceVolume, threads.clock(), link);
+  }
+
+  /**
+   * Works until {@link #stop}, or until the volume no longer follows. Closes both sessions.
+   *
+   * @throws Outcome RESOURCE_BUSY if another worker has the volume. Other failures were reported to
+   *     the masters, as far as they can be reached.
+   */
+  public void run() throws Outcome {
+    Outcome failure = null;
+    try {
+      serve();
+    } catch (Outcome e) {
+      boolean follows = clients.containsKey(mirror) || e.code() != ErrorCode.READ_ONLY;
+      failure = follows && !stopped.isDone() ? e : null;
+    }
+    if (failure != null && clients.containsKey(mirror)) {
+      report(failure);
+    }
+    close(mirror);
+    close(source);
+    if (failure != null) {
+      throw failure;
+    }
+  }
+
+  public void stop() {
+    stopped.complete(null);
+  }
+
+  private void serve() throws Outcome {
+    VolumeTree live = open(mirror, options.volume, SessionKind.MIRROR_WRITER);
+    books.read();
+    served = Rounds.ids(books.orders(MirrorOrder.Kind.values()));
+    Sites sites = new Sites(openSource(), live, books, link, threads, options.checkpointNs);
+    Rounds rounds = new Rounds(sites, options.random);
+    CheckPasses checks = new CheckPasses(sites, rounds::isDue);
+    while (!stopped.isDone() && books.record().getState() == MirrorRecord.State.FOLLOWING) {
+      // They take turns, so that neither can starve the other.
+      boolean idle = true;
+      if (rounds.isDue()) {
+        idle = false;
+        served = Rounds.ids(books.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC));
+        rounds.run();
+      }
+      if (checks.isDue()) {
+        idle = false;
+        served = Rounds.ids(books.orders(MirrorOrder.Kind.CHECK));
+        checks.run();
+      }
+      if (idle) {
+        rest();
+      }
+      books.read();
+    }
+  }
+
+  private void rest() throws Outcome {
+    served = List.of();
+    boolean answered = books.maybeReportToSource();
+    MirrorRecord record = books.record();
+    if (answered && !record.hasRound() && record.getReport().getSerializedSize() > 0) {
+      books.reportIdle();
+    }
+    threads.waits().await(stopped, POLL_NS);
+  }
+
+  private VolumeTree openSource() throws Outcome {
+    try {
+      return open(source, options.sourceVolume, SessionKind.MIRROR_READER);
+    } catch (Outcome e) {
+      // For the caller, RESOURCE_BUSY is about the mirror.
+      ErrorCode code = e.code() == ErrorCode.RESOURCE_BUSY ? ErrorCode.BUSY : e.code();
+      String what = code == ErrorCode.TIMED_OUT ? "cannot be reached: " : "refuses: ";
+      throw new Outcome(code, "the source " + what + e.getMessage());
+    }
+  }
+
+  private VolumeTree open(MasterSession session, String volume, SessionKind kind) throws Outcome {
+    boolean readOnly = kind == SessionKind.MIRROR_READER;
+    OpenSession.Builder open =
+        OpenSession.newBuilder()
+            .setVolume(volume)
+            .setHost(options.host)
+            .setPid(options.pid)
+            .setReadOnly(readOnly)
+            .setKind(kind);
+    SessionReply opened = session.open(open.build(), 0, List.of());
+    long expected = books.record().getSettings().getSourceVolume();
+    if (readOnly && expected != 0 && opened.getVolume() != expected) {
+      throw new Outcome(
+          ErrorCode.STALE_HANDLE, "its volume " + volume + " is not the one that was followed");
+    }
+    // Without delegations, each change of a name is durable when its call returns.
+    MountClient client = new MountClient(session, opened, options.replication, null, options.rules);
+    clients.put(session, client);
+    Vfs vfs = client.serve(client.options(opened.getRoot(), false).withReadOnly(readOnly));
+    return new VolumeTree(session, vfs, client.changes(), 0);
+  }
+
+  private void report(Outcome failure) {
+    try {
+      books.reportFailure(failure.getMessage());
+      books.end(served, failure.getMessage(), "");
+      if (clients.containsKey(source)) {
+        books.reportFailureToSource();
+      }
+    } catch (Outcome e) {
+      LOG.info("a master has not heard of the failure: {}", e.getMessage());
+    }
+  }
+
+  private void close(MasterSession session) {
+    if (clients.containsKey(session)) {
+      // What is lost here lies behind the logged position.
+      clients.get(session).close(lost -> {});
+    } else {
+      session.close();
+    }
+  }
 }

@@ -1,0 +1,164 @@
+package io.lockstep.mirror;
+
+import io.lockstep.core.Clock;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.wire.message.AdvanceMirror;
+import io.lockstep.wire.message.MirrorCheck;
+import io.lockstep.wire.message.MirrorOrder;
+import io.lockstep.wire.message.MirrorPosition;
+import io.lockstep.wire.message.MirrorRecord;
+import io.lockstep.wire.message.PairRow;
+import io.lockstep.wire.message.SourceReply;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides when a round is due, toward which target and from which base, and commits it (P51).
+ * Confined to the walking thread.
+ */
+final class Rounds {
+  /** These show that a snapshot is gone, or that the live tree is not as the base says. */
+  private static final Set<ErrorCode> DIVERGED =
+      EnumSet.of(
+          ErrorCode.NOT_FOUND,
+          ErrorCode.STALE_HANDLE,
+          ErrorCode.EXISTS,
+          ErrorCode.NOT_EMPTY,
+          ErrorCode.NOT_DIRECTORY,
+          ErrorCode.IS_DIRECTORY,
+          ErrorCode.NOT_PERMITTED,
+          ErrorCode.PROTECTED);
+
+  private static final Logger LOG = LoggerFactory.getLogger(Rounds.class);
+
+  private final Sites sites;
+  private final MirrorBooks books;
+  private final Clock clock;
+  private final RandomGenerator random;
+
+  /** When the last target was made. Of an earlier worker's, only the lag tells. */
+  private long targetNs;
+
+  /** The source allows the next snapshot then. */
+  private long allowedNs;
+
+  Rounds(Sites sites, RandomGenerator random) {
+    this.random = random;
+    this.sites = sites;
+    this.books = sites.books();
+    this.clock = sites.threads().clock();
+    this.allowedNs = clock.nowNs();
+    this.targetNs = allowedNs - TimeUnit.MILLISECONDS.toNanos(books.row().getLagMs());
+  }
+
+  boolean isDue() {
+    long everyNs = TimeUnit.SECONDS.toNanos(books.record().getSettings().getEverySeconds());
+    return clock.nowNs() - allowedNs >= 0
+        && (books.record().hasRound()
+            || books.base() == 0
+            || !books.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC).isEmpty()
+            || clock.nowNs() - targetNs >= everyNs);
+  }
+
+  /** Completes the open round, or a new one. Does nothing if the source allows no snapshot yet. */
+  void run() throws Outcome {
+    SourceReply source = books.pairs();
+    MirrorRecord record = books.record();
+    PairRow base = record.getNeedsResync() ? null : MirrorBooks.find(source, books.base());
+    PairRow target = MirrorBooks.find(source, record.getRound().getTarget().getId());
+    MirrorPosition position = MirrorBooks.position(record.getRound().getPosition());
+    List<Long> resyncs = ids(books.orders(MirrorOrder.Kind.RESYNC));
+    if (target != null
+        && position != null
+        && position.getOrdersList().containsAll(resyncs)
+        && (base != null || record.getRound().getResync())) {
+      run(target, record.getRound().getResync() ? null : base, position);
+    } else if (source.getWaitMs() > 0) {
+      allowedNs = clock.nowNs() + TimeUnit.MILLISECONDS.toNanos(source.getWaitMs());
+    } else {
+      // An unfinished round has left a tree that only a comparison can mend.
+      boolean resync = record.hasRound() || !resyncs.isEmpty() || base == null;
+      List<Long> orders = ids(books.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC));
+      targetNs = clock.nowNs();
+      target = books.makeTarget(random.nextLong() | 1);
+      run(target, resync ? null : base, start(resync, orders));
+    }
+  }
+
+  static List<Long> ids(List<MirrorOrder> orders) {
+    return orders.stream().map(MirrorOrder::getId).toList();
+  }
+
+  private MirrorPosition start(boolean resync, List<Long> orders) throws Outcome {
+    MirrorPosition.Builder start =
+        MirrorBooks.newPosition().setStaging(random.nextLong()).addAllOrders(orders);
+    return (resync ? books.withTotals(start) : start).build();
+  }
+
+  private void run(PairRow target, @Nullable PairRow base, MirrorPosition start) throws Outcome {
+    boolean resync = base == null;
+    // The cause of a failure stays until the round has moved on.
+    log(target, resync, start, books.record().getReport().getError());
+    Crew crew = sites.newCrew();
+    Checkpoints checkpoints =
+        sites.checkpoints(
+            crew,
+            start,
+            position -> {
+              // A loss of writes fails the sync, so the next try begins before them.
+              sites.mirror().vfs().syncFilesystem();
+              log(target, resync, position, "");
+            });
+    VolumeTree live = sites.mirror();
+    Round.Base from =
+        resync
+            ? null
+            : new Round.Base(
+                sites.source().in(base.getSlot()), live.in(books.row().getNewest().getSlot()));
+    try {
+      new Round(sites.source().in(target.getSlot()), from, live, crew, sites.link(), checkpoints)
+          .run();
+    } catch (Outcome e) {
+      crew.awaitIdle();
+      if (!resync && DIVERGED.contains(e.code())) {
+        LOG.warn("the round cannot build on its base, so a resync follows: {}", e.getMessage());
+        log(target, true, start(true, start.getOrdersList()), e.getMessage());
+      }
+      throw e;
+    }
+    commit(target, base, checkpoints.last());
+  }
+
+  private void log(PairRow target, boolean resync, MirrorPosition position, String error)
+      throws Outcome {
+    AdvanceMirror.Builder change = AdvanceMirror.newBuilder();
+    change.getRoundBuilder().setTarget(target.getPair()).setResync(resync).setPosition(position.toByteString());
+    change.getReportBuilder().setError(error);
+    String whole = books.row().hasNewest() ? "resyncing" : "first copy";
+    books.report(change, resync ? whole : "copying", position);
+  }
+
+  private void commit(PairRow target, @Nullable PairRow base, MirrorPosition end) throws Outcome {
+    // The slot of a deleted snapshot may have served another one meanwhile. An id never returns.
+    SourceReply source = books.pairs();
+    if (!source.getPairsList().contains(target)
+        || (base != null && !source.getPairsList().contains(base))) {
+      throw new Outcome(ErrorCode.STALE_HANDLE, "the source has lost a snapshot of this round");
+    }
+    books.commit(target.getPair().getId());
+    if (base == null && !books.record().getCheck().getDifference().isEmpty()) {
+      MirrorCheck.Builder mended = books.record().getCheck().toBuilder().clearDifference();
+      books.log(AdvanceMirror.newBuilder().setCheck(mended));
+    }
+    books.reportIdle();
+    String result = "%d files were %s".formatted(end.getDoneFiles(), base == null ? "compared, and mended where they differed" : "copied or updated");
+    books.end(end.getOrdersList(), "", result);
+  }
+}

@@ -1,0 +1,25 @@
+package io.lockstep.mirror;
+
+import io.lockstep.fs.vfs.Threads;
+import io.lockstep.wire.message.MirrorPosition;
+
+/**
+ * The open clients of both sites, and what all work on one mirror shares. Immutable.
+ *
+ * @param checkpointNs the time between two positions
+ */
+record Sites(
+    VolumeTree source,
+    VolumeTree mirror,
+    MirrorBooks books,
+    LinkPacer link,
+    Threads threads,
+    long checkpointNs) {
+  Crew newCrew() {
+    return new Crew(threads, link);
+  }
+
+  Checkpoints checkpoints(Crew crew, MirrorPosition start, Checkpoints.Recorder recorder) {
+    return new Checkpoints(crew, threads.clock(), checkpointNs, start, recorder);
+  }
+}
