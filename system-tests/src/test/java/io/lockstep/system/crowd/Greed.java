@@ -173,14 +173,11 @@ final class Greed {
           });
       crowd.site.cluster.awaitRest();
       String leader = crowd.site.cluster.leader();
-      Duration allBefore = crowd.site.cpu().get(leader);
-      Duration before = crowd.site.cpuWithoutCompilers(leader);
+      Duration before = crowd.site.cpu().get(leader);
       TestCluster.Said list = crowd.site.cluster.lockstep("lock", "list");
-      Duration used = crowd.site.cpuWithoutCompilers(leader).minus(before);
+      Duration used = crowd.site.cpu().get(leader).minus(before);
       long rows = list.out().lines().filter(line -> line.contains("deep/deep")).count();
-      System.out.printf(
-          "  lock list: %d deep rows, %d ms of CPU, or %d ms with Java's compilers%n",
-          rows, used.toMillis(), crowd.site.cpu().get(leader).minus(allBefore).toMillis());
+      System.out.printf("  lock list: %d deep rows, %d ms of CPU%n", rows, used.toMillis());
       assertThat(list.exitCode()).as(list.err()).isZero();
       assertThat(rows).as("rows with a deep path").isPositive();
       assertThat(used).as("the leader's CPU time").isLessThan(LIST_CPU_MAX);

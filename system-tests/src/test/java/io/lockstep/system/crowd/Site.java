@@ -135,16 +135,6 @@ final class Site implements AutoCloseable {
     return times;
   }
 
-  /** A new leader's compilers are busy for a minute, whatever it is asked meanwhile. */
-  Duration cpuWithoutCompilers(String role) throws IOException {
-    String ticks =
-        TestCluster.shell(
-            "cat /proc/$1/task/*/stat 2>/dev/null | awk -F') ' '/Compiler/ {"
-                + " split($2, field, \" \"); sum += field[12] + field[13] } END { print sum + 0 }'",
-            cluster.process(role).pid());
-    return cpu().get(role).minusMillis(10 * Long.parseLong(ticks.strip()));
-  }
-
   /** The bytes of a server's live objects. This stops it for a full collection. */
   long heapBytes(String role) throws IOException {
     Path jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd");
