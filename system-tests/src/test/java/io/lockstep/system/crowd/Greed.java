@@ -181,6 +181,9 @@ final class Greed {
       assertThat(list.exitCode()).as(list.err()).isZero();
       assertThat(rows).as("rows with a deep path").isPositive();
       assertThat(used).as("the leader's CPU time").isLessThan(LIST_CPU_MAX);
+      // This listing also has the long paths of the directories.
+      TestCluster.Said whole = crowd.site.cluster.lockstep("lock", "list", "--output", "json");
+      assertThat(whole.exitCode()).as(whole.err()).isZero();
     } finally {
       Crowd.each(digger, BareMount::unmount);
     }

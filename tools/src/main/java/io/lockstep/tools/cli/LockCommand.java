@@ -73,25 +73,29 @@ final class LockCommand extends CommandGroup {
 
   /**
    * @param volume the volume to list; null = all
+   * @param withDirectories whether they will be shown: their paths can be most of the work
    */
-  private static ListView list(AdminConnection connection, VolumeRow volume) throws Outcome {
+  private static ListView list(
+      AdminConnection connection, VolumeRow volume, boolean withDirectories) throws Outcome {
     Request request =
         Request.newBuilder()
             .setListLeases(
                 ListLeases.newBuilder().setVolume(volume == null ? 0 : volume.getVolume()))
             .build();
     ListLeasesReply reply = connection.ask(request, ClusterOptions.ASK_NS).getListLeases();
+    List<LeaseRow> directories =
+        reply.getDirectoriesList().stream()
+            .filter(row -> withDirectories)
+            .filter(row -> volume == null || row.getVolume().equals(volume.getName()))
+            .toList();
     FileNames names =
         names(
             connection,
-            Stream.concat(reply.getRowsList().stream(), reply.getDirectoriesList().stream()),
+            Stream.concat(reply.getRowsList().stream(), directories.stream()),
             reply.getLocksList().stream());
     return new ListView(
         leases(reply.getRowsList(), names),
-        directories(
-            reply.getDirectoriesList().stream()
-                .filter(row -> volume == null || row.getVolume().equals(volume.getName())),
-            names),
+        directories(directories.stream(), names),
         reply.getLocksList().stream()
             .map(row -> FileLockView.of(row, names))
             .sorted(
@@ -161,7 +165,7 @@ final class LockCommand extends CommandGroup {
     @Override
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connect()) {
-        ListView view = list(connection, volume.find(connection));
+        ListView view = list(connection, volume.find(connection), wide.isGiven() || output.isJson());
         output.print(view, tables(view, wide));
       }
       return 0;
@@ -205,7 +209,7 @@ final class LockCommand extends CommandGroup {
 
     private int dump(ClusterAddress address) throws UserError, Outcome, IOException {
       try (AdminConnection connection = cluster.connect(address)) {
-        ListView lockd = list(connection, null);
+        ListView lockd = list(connection, null, wide.isGiven() || output.isJson());
         List<MountView> mounts = new ArrayList<>();
         ClusterStatusReply status = connection.status(ClusterOptions.ASK_NS);
         List<ReadyFile> records =
