@@ -28,7 +28,6 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -244,25 +243,24 @@ public final class SnapshotChanges {
       throw new Outcome(
           ErrorCode.IO_ERROR, "the snapshot has lost this file in a metadata restore");
     }
-    objects.onEpochNamed(first.set(), first.epoch());
-    LongPredicate wasCurrent = objects.watchEpoch(first.set());
+    // A member that is in step at these epochs has all bytes of the objects.
+    read.forEach(piece -> objects.onEpochNamed(piece.set(), piece.epoch()));
     Reply reply;
     try {
       reply = objects.ask(new FileId(first.object(), first.set()), question);
     } catch (Outcome e) {
-      if (areUnwritten(read, wasCurrent)) {
+      if (areUnwritten(read)) {
         throw new Outcome(
             e.code(), "set " + first.set() + " cannot give bytes that a snapshot needs");
       }
       return null;
     }
-    return areUnwritten(read, wasCurrent) ? reply : null;
+    return areUnwritten(read) ? reply : null;
   }
 
-  private boolean areUnwritten(List<StoredPiece> read, LongPredicate wasCurrent) throws Outcome {
+  private boolean areUnwritten(List<StoredPiece> read) throws Outcome {
     for (StoredPiece piece : read) {
-      SnapshotFile.Location now = piece.locate(master);
-      if (!wasCurrent.test(now.epoch()) || now.object() != piece.object()) {
+      if (piece.locate(master).object() != piece.object()) {
         return false;
       }
     }

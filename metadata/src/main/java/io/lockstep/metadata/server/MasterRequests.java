@@ -87,7 +87,7 @@ final class MasterRequests {
 
   /** The feature level below which the request must not reach the log (P19). */
   static int neededLevel(Request request) {
-    if (request.hasSetQuota() || request.hasListChanges()) {
+    if (request.hasSetQuota()) {
       return FeatureLevel.SIXTH;
     }
     if (request.getSetAttributes().hasFlags()

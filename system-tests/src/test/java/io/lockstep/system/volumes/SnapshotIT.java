@@ -129,6 +129,40 @@ class SnapshotIT extends ClusterCase {
     snapshot("delete", "changed");
   }
 
+  @Test
+  void diffShowsRenamesAndChangedBytes() throws Exception {
+    Path top = Files.createDirectory(here.resolve("diff"));
+    script(top, "mkdir -p tree/in; touch tree/in/f gone linked; head -c 3M /dev/urandom >image");
+    snapshot("create", "one");
+    script(
+        top,
+        """
+        mkdir new; mv tree new/moved; rm gone; ln linked more
+        echo text | dd of=image bs=1M seek=1 conv=notrunc; fallocate -p -o 8K -l 8K image
+        """);
+    snapshot("create", "two");
+    String own = "/" + here.getFileName() + "/diff";
+
+    Said both = cluster.ask("snapshot", "diff", VOLUME, "one", "two", "--renames", "--bytes");
+    assertThat(both.err()).isEmpty();
+    assertThat(both.out().replace(own, "D").replaceAll(" +", " ").lines())
+        .containsExactly(
+            "changed D",
+            "removed D/gone",
+            "changed 12.0 KiB D/image",
+            "changed 0 B D/linked",
+            "added D/more",
+            "added D/new",
+            "renamed D/tree -> D/new/moved");
+    assertThat(cluster.ask("snapshot", "diff", VOLUME, "two", "one", "--bytes", "--output", "json").out())
+        .contains("\"changedBytes\" : 12288", own + "/new/moved/in/f");
+    assertThat(cluster.ask("snapshot", "diff", VOLUME, "two", "one", "--renames").err())
+        .contains("name the older one first");
+    assertThat(cluster.ask("snapshot", "diff", VOLUME, "one", "--bytes").exitCode()).isEqualTo(2);
+    snapshot("delete", "one");
+    snapshot("delete", "two");
+  }
+
   private static void isAsTheModel(String snapshot, Path model) throws IOException {
     for (Path mount : new Path[] {here, there}) {
       String difference =

@@ -7,6 +7,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.namespace.DiffCursor;
+import io.lockstep.metadata.namespace.RenameCursor;
+import io.lockstep.metadata.namespace.RenameCursor.Line;
 import io.lockstep.metadata.namespace.SnapshotDiff;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
@@ -15,20 +17,26 @@ import io.lockstep.tools.cli.options.VolumeSnapshots;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
+import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DiffSnapshots;
 import io.lockstep.wire.message.DiffSnapshotsReply.Row;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.ListChanges;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SnapshotRow;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.OptionalLong;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
@@ -39,7 +47,7 @@ import picocli.CommandLine.Parameters;
     name = "diff",
     description = {
       "Lists the paths that were added, changed and removed between two snapshots.",
-      "A renamed file is listed as removed and added."
+      "Without --renames, a renamed file is listed as removed and added."
     },
     footer = {"", "Example: lockstep snapshot diff photos monday tuesday"})
 final class SnapshotDiffCommand implements Callable<Integer> {
@@ -62,79 +70,172 @@ final class SnapshotDiffCommand implements Callable<Integer> {
       description = "the snapshot to compare to (default: the volume as it is now)")
   private String to;
 
-  private record Line(String change, ByteString path, FileType type) {
-    static Line of(Row row) {
-      return row.hasTo()
-          ? new Line(row.hasFrom() ? "changed" : "added", row.getPath(), row.getTo().getType())
-          : new Line("removed", row.getPath(), row.getFrom().getType());
-    }
+  @Option(
+      names = "--renames",
+      description = "list a moved file or tree as renamed; B must be the later snapshot")
+  private boolean renames;
+
+  @Option(names = "--bytes", description = "tell how much of each changed file differs; needs B")
+  private boolean bytes;
+
+  /** Gives some more lines, perhaps none; null at the end. */
+  private interface Source {
+    @Nullable List<Line> next() throws Outcome;
+  }
+
+  /** Prints a line, with its changed bytes if they were counted. */
+  private interface Printer {
+    void print(Line line, OptionalLong changedBytes) throws IOException;
   }
 
   @Override
   public Integer call() throws UserError, Outcome, IOException {
-    try (AdminConnection connection = cluster.connect()) {
+    if (to == null && (renames || bytes)) {
+      throw UserError.misuse(
+          "%s compares two snapshots: make the second with lockstep snapshot create %s NAME",
+          renames ? "--renames" : "--bytes", volume.text());
+    }
+    ClusterAddress address = cluster.find();
+    try (AdminConnection connection = cluster.connect(address)) {
       connection.requireLevel(FeatureLevel.SECOND, "snapshot diff");
+      if (renames || bytes) {
+        connection.requireLevel(FeatureLevel.SIXTH, renames ? "--renames" : "--bytes");
+      }
       VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
-      DiffSnapshots first =
-          DiffSnapshots.newBuilder()
-              .setVolume(volume.text())
-              .setFrom(snapshots.find(from).getSlot())
-              .setTo(to == null ? 0 : snapshots.find(to).getSlot())
-              .build();
-      DiffCursor cursor =
-          new DiffCursor(
-              page -> snapshots.ask(Request.newBuilder().setDiffSnapshots(page)).getDiffSnapshots(),
-              first);
-      if (output.isJson()) {
-        printJson(cursor, snapshots);
-      } else {
-        printLines(cursor, snapshots);
+      SnapshotRow first = snapshots.find(from);
+      SnapshotRow second = to == null ? SnapshotRow.getDefaultInstance() : snapshots.find(to);
+      Source source =
+          renames ? byInode(snapshots, first, second) : byPath(snapshots, first, second);
+      try (ChangedBytes counter =
+          bytes ? new ChangedBytes(address, volume.text(), first, second) : null) {
+        if (output.isJson()) {
+          printJson(source, counter);
+        } else {
+          print(source, counter, this::printText);
+        }
       }
     }
     output.out().flush();
     return 0;
   }
 
-  private void printLines(DiffCursor cursor, VolumeSnapshots snapshots) throws Outcome {
-    while (cursor.hasNext() && !output.out().checkError()) {
-      for (Line line : next(cursor, snapshots)) {
-        output.out().printf("%-8s %s%n", line.change, Words.oneLine(line.path.toStringUtf8()));
+  private Source byInode(VolumeSnapshots snapshots, SnapshotRow first, SnapshotRow second) {
+    RenameCursor cursor =
+        new RenameCursor(
+            page -> snapshots.ask(Request.newBuilder().setListChanges(page)).getListChanges(),
+            ListChanges.newBuilder()
+                .setVolume(volume.text())
+                .setBase(first.getSlot())
+                .setTarget(second.getSlot())
+                .build());
+    return () -> cursor.hasNext() ? cursor.next() : null;
+  }
+
+  private Source byPath(VolumeSnapshots snapshots, SnapshotRow first, SnapshotRow second) {
+    DiffCursor cursor =
+        new DiffCursor(
+            page -> snapshots.ask(Request.newBuilder().setDiffSnapshots(page)).getDiffSnapshots(),
+            DiffSnapshots.newBuilder()
+                .setVolume(volume.text())
+                .setFrom(first.getSlot())
+                .setTo(second.getSlot())
+                .build());
+    return () -> cursor.hasNext() ? lines(cursor.next(), snapshots) : null;
+  }
+
+  private List<Line> lines(List<Row> rows, VolumeSnapshots snapshots) throws Outcome {
+    List<Line> lines = new ArrayList<>();
+    for (Row row : rows) {
+      if (SnapshotDiff.differ(row.getFrom(), row.getTo())
+          || (to == null && isBeingWritten(row.getFrom(), snapshots))) {
+        lines.add(
+            new Line(
+                row.getPath(),
+                row.hasFrom() ? row.getFrom() : null,
+                row.hasTo() ? row.getTo() : null,
+                ByteString.EMPTY));
+      }
+    }
+    return lines;
+  }
+
+  private void print(Source source, @Nullable ChangedBytes counter, Printer printer)
+      throws Outcome, IOException {
+    List<Line> page = List.of();
+    while (page != null && !output.out().checkError()) {
+      List<Line> lines = new ArrayList<>();
+      while (lines.size() < SORTED_MAX && (page = source.next()) != null) {
+        lines.addAll(page);
+      }
+      lines.sort(Comparator.comparing(Line::path, ByteString.unsignedLexicographicalComparator()));
+      for (Line line : lines) {
+        boolean counts =
+            counter != null
+                && change(line).equals("changed")
+                && line.from().getType() == FileType.REGULAR
+                && line.to().getType() == FileType.REGULAR;
+        printer.print(
+            line,
+            counts ? OptionalLong.of(counter.count(line.from(), line.to())) : OptionalLong.empty());
+        if (counts) {
+          // Counting may take long, so each line shows how far it is.
+          output.out().flush();
+        }
       }
     }
   }
 
-  private void printJson(DiffCursor cursor, VolumeSnapshots snapshots) throws Outcome, IOException {
+  private static String change(Line line) {
+    if (line.from() == null || line.to() == null) {
+      return line.to() == null ? "removed" : "added";
+    }
+    return line.formerPath().isEmpty() ? "changed" : "renamed";
+  }
+
+  private void printText(Line line, OptionalLong changedBytes) {
+    String former = line.formerPath().isEmpty() ? "" : line.formerPath().toStringUtf8() + " -> ";
+    String count = changedBytes.isPresent() ? Words.bytes(changedBytes.getAsLong()) : "";
+    output
+        .out()
+        .printf(
+            "%-8s %s%s%n",
+            change(line),
+            bytes ? "%10s  ".formatted(count) : "",
+            Words.oneLine(former + line.path().toStringUtf8()));
+  }
+
+  private void printJson(Source source, @Nullable ChangedBytes counter)
+      throws Outcome, IOException {
     JsonGenerator json = new JsonFactory().createGenerator(output.out()).useDefaultPrettyPrinter();
     json.writeStartArray();
-    while (cursor.hasNext() && !output.out().checkError()) {
-      for (Line line : next(cursor, snapshots)) {
-        json.writeStartObject();
-        json.writeStringField("change", line.change);
-        json.writeStringField("path", line.path.toStringUtf8());
-        if (!line.path.isValidUtf8()) {
-          json.writeBinaryField("pathBase64", line.path.toByteArray());
-        }
-        json.writeStringField("type", line.type.name().toLowerCase(Locale.ROOT));
-        json.writeEndObject();
-      }
-    }
+    print(
+        source,
+        counter,
+        (line, changedBytes) -> {
+          json.writeStartObject();
+          json.writeStringField("change", change(line));
+          writePath(json, "path", line.path());
+          if (!line.formerPath().isEmpty()) {
+            writePath(json, "formerPath", line.formerPath());
+          }
+          FileType type = (line.to() == null ? line.from() : line.to()).getType();
+          json.writeStringField("type", type.name().toLowerCase(Locale.ROOT));
+          if (changedBytes.isPresent()) {
+            json.writeNumberField("changedBytes", changedBytes.getAsLong());
+          }
+          json.writeEndObject();
+        });
     json.writeEndArray();
     json.writeRaw('\n');
     json.flush();
   }
 
-  private List<Line> next(DiffCursor cursor, VolumeSnapshots snapshots) throws Outcome {
-    List<Line> lines = new ArrayList<>();
-    while (cursor.hasNext() && lines.size() < SORTED_MAX) {
-      for (Row row : cursor.next()) {
-        if (SnapshotDiff.differ(row.getFrom(), row.getTo())
-            || (to == null && isBeingWritten(row.getFrom(), snapshots))) {
-          lines.add(Line.of(row));
-        }
-      }
+  private static void writePath(JsonGenerator json, String key, ByteString path)
+      throws IOException {
+    json.writeStringField(key, path.toStringUtf8());
+    if (!path.isValidUtf8()) {
+      json.writeBinaryField(key + "Base64", path.toByteArray());
     }
-    lines.sort(Comparator.comparing(Line::path, ByteString.unsignedLexicographicalComparator()));
-    return lines;
   }
 
   /** For this question, the master asks the mount that holds the file. */
