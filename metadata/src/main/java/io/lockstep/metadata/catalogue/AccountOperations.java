@@ -28,6 +28,10 @@ final class AccountOperations {
       return Replies.failure(
           ErrorCode.NOT_FOUND, "there is no volume named '" + asked.getVolume() + "'");
     }
+    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    if (asked.hasDirectory() && mirrors.isMirror()) {
+      return mirrors.refusal("have quotas of directories");
+    }
     RevertRecord revert = catalogue.snapshots(volume.getVolume()).getRevert();
     return Reverting.isUnderWay(revert)
         ? SnapshotOperations.busyWith(revert)

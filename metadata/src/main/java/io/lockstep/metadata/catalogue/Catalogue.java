@@ -74,6 +74,10 @@ public final class Catalogue {
     return record == null ? VolumeSnapshotsRecord.getDefaultInstance() : record;
   }
 
+  boolean isMirror(long volume) {
+    return new Mirrors(state, volume).isMirror();
+  }
+
   /** The set, or null. */
   public SetRecord set(long id) {
     return read(SetRecord.parser(), state.get(Keys.of(Tables.SET, id)));

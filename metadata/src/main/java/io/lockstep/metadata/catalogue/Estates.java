@@ -21,7 +21,7 @@ final class Estates {
     SessionRecord session = new Catalogue(state).session(order.getSession());
     long tenure = 0;
     if (session != null) {
-      if (!order.getEnds()) {
+      if (!order.getEnds() && !MirrorSessions.isOfService(session)) {
         tenure = session.getTenure() == 0 ? Catalogue.nextId(state) : session.getTenure();
       }
       Catalogue.put(state, session.toBuilder().setTenure(tenure).build());

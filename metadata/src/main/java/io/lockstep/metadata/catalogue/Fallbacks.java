@@ -33,6 +33,7 @@ public final class Fallbacks {
     List<String> mounts =
         catalogue.sessions().stream()
             .filter(session -> session.getVolume() == volume.getVolume())
+            .filter(session -> !MirrorSessions.isOfService(session))
             .map(session -> session.getHost() + ":" + session.getMountPoint())
             .toList();
     if (!mounts.isEmpty()) {
@@ -70,9 +71,10 @@ public final class Fallbacks {
     SetRecord.Builder accepted = next.toBuilder().setFallbackEpoch(next.getConfig().getEpoch());
     Catalogue.put(state, accepted.setFallbackStamp(order.getStamp()).build());
     SnapshotSurvival.giveUp(state, set.getVolume(), snapshot -> true);
-    return Reply.newBuilder()
-        .setSetConfigs(SetConfigsReply.newBuilder().addSets(next.getConfig()))
-        .build();
+    new MirrorSwitches(state, set.getVolume(), nowNs).onFallback();
+    SetConfigsReply.Builder configs = SetConfigsReply.newBuilder().addSets(next.getConfig());
+    return MirrorSessions.endServices(
+        state, set.getVolume(), Reply.newBuilder().setSetConfigs(configs).build());
   }
 
   /** The other members leave: they may have single writes or deletions that this one lacks. */

@@ -188,6 +188,9 @@ public final class IdentityOperations {
         token.getName().isEmpty()
             ? "lockstep cluster token"
             : "lockstep client add " + token.getName();
+    if (token.getGrantsList().stream().anyMatch(GrantMessage::getMirror)) {
+      command += " --mirror VOLUME";
+    }
     return "make a new one with '" + command + "' on a machine of the cluster";
   }
 

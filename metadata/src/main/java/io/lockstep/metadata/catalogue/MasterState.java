@@ -28,6 +28,8 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.QuotaRoom;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionKind;
+import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetConfigsReply;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.SetXattr;
@@ -117,8 +119,11 @@ public final class MasterState {
     if (!Answers.isWithinWindow(state, session, sequence, operation.getLowWater())) {
       return Replies.failure(ErrorCode.BUSY, "the session has too many requests without an answer");
     }
-    long volume = new Catalogue(state).session(session).getVolume();
-    Reply reply = execute(state, operation, volume, index);
+    SessionRecord sender = new Catalogue(state).session(session);
+    if (!MirrorSessions.mayChange(sender)) {
+      return Mirrors.NOT_PROMOTED;
+    }
+    Reply reply = execute(state, operation, sender.getVolume(), index);
     if (reply.getInTheWayCount() == 0) {
       // Otherwise the leader recalls the delegations, and proposes the operation again.
       Answers.remember(state, session, sequence, operation.getLowWater(), reply);
@@ -179,8 +184,8 @@ public final class MasterState {
       case REVOKE_IDENTITY -> sessions.revoke(state, operation.getRevokeIdentity(), nowNs);
       case NOTE_IDENTITY -> identities.note(state, operation.getNoteIdentity());
       case CUT_SNAPSHOT -> snapshots.cut(state, operation.getCutSnapshot(), nowNs);
-      case SNAPSHOT_READY -> snapshots.ready(state, operation.getSnapshotReady());
-      case RETIRE_SNAPSHOT -> snapshots.retire(state, operation.getRetireSnapshot());
+      case SNAPSHOT_READY -> snapshots.ready(state, operation.getSnapshotReady(), nowNs);
+      case RETIRE_SNAPSHOT -> SnapshotOperations.retire(state, operation.getRetireSnapshot());
       case PRUNE_SNAPSHOT -> snapshots.prune(state, operation.getPruneSnapshot(), nowNs);
       case SCHEDULE_SNAPSHOTS -> Schedules.change(state, operation.getScheduleSnapshots());
       case REVERT_SNAPSHOT -> reverts.begin(state, operation.getRevertSnapshot());
@@ -189,7 +194,11 @@ public final class MasterState {
       case ADVANCE_CLONE -> clones.advance(state, operation.getAdvanceClone(), nowNs);
       case KEEP_OBJECT -> snapshots.keep(state, operation.getKeepObject().getInode(), nowNs);
       case KEPT_OBJECT -> snapshots.kept(state, operation.getKeptObject(), nowNs);
-      case CHANGE_MIRROR, NOTE_MIRROR, FAIL_SWITCH, BODY_NOT_SET -> throw new AssertionError("the log has passed on an unknown operation");
+      case CHANGE_MIRROR ->
+          MirrorSwitches.change(state, namespace, operation.getChangeMirror(), nowNs);
+      case NOTE_MIRROR -> MirrorRounds.note(state, operation.getNoteMirror(), nowNs);
+      case FAIL_SWITCH -> MirrorSwitches.fail(state, operation.getFailSwitch(), nowNs);
+      case BODY_NOT_SET -> throw new AssertionError("the log has passed on an unknown operation");
     };
   }
 
@@ -438,7 +447,10 @@ public final class MasterState {
     long term = Math.max(index, catalogue.lockdTerm() + 1);
     state.put(Keys.of(Tables.LOCKD_TERM), Keys.numbers(term));
     StartLockdReply.Builder reply = StartLockdReply.newBuilder().setTerm(term);
-    catalogue.sessions().forEach(session -> reply.addSessions(session.getSession()));
+    // The session of a mirror holds no leases, and may be far away (P51).
+    catalogue.sessions().stream()
+        .filter(session -> session.getKind() != SessionKind.MIRROR_READER)
+        .forEach(session -> reply.addSessions(session.getSession()));
     reply.addAllCuts(SnapshotOperations.cuts(catalogue));
     return Reply.newBuilder().setStartLockd(reply).build();
   }

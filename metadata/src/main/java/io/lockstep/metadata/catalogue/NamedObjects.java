@@ -93,6 +93,8 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
       case LIST_CHANGES -> r.getListChanges().getVolume().isEmpty() ? NONE : null;
 
       case CLOSE_SESSION,
+          ADVANCE_MIRROR,
+          ASK_SOURCE,
           CLOSE_INODES,
           GET_QUOTA_ROOM,
           RELEASE_LEASE,

@@ -108,6 +108,7 @@ public final class Restoring {
         continue;
       }
       maybeEndRevert(state, namespace, volume);
+      new MirrorSwitches(state, volume.getVolume(), nowNs).onRestore();
       // The clone may have been completed and written since, so only an operator may delete it.
       CloneRecords.maybeFail(
           state, volume, "the master was restored from a backup, so delete the new volume");

@@ -7,17 +7,16 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdvanceRevert;
+import io.lockstep.wire.message.MirrorRecord;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.RevertReply;
 import io.lockstep.wire.message.RevertSnapshot;
-import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Begins and continues reverts ({@link Reverting}). The log decides between a revert and a mount:
@@ -57,42 +56,39 @@ final class RevertOperations {
       // this revert would begin another one if it were repeated after the end.
       return SnapshotOperations.busyWith(last);
     }
-    Reply refusal = refusal(catalogue, volume, request.getName());
-    if (refusal != null) {
-      return refusal;
+    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    if (mirrors.record().getState() != MirrorRecord.State.WRITABLE) {
+      return mirrors.refusal("be reverted");
+    }
+    Reply unreadable = SnapshotOperations.unreadable(catalogue, volume, request.getName());
+    Reply checked =
+        unreadable != null ? unreadable : MirrorSessions.checkUnmounted(catalogue, volume);
+    if (!Replies.isOk(checked)) {
+      return checked;
     }
     SnapshotRecord snapshot = SnapshotOperations.named(all, request.getName());
+    RevertRecord begun = start(state, volume.getVolume(), snapshot, request.getRequestId());
+    return MirrorSessions.endServices(state, volume.getVolume(), reply(begun));
+  }
+
+  /** The volume has no mount, and no other revert is under way. */
+  static RevertRecord start(
+      KvTransaction state, long volume, SnapshotRecord snapshot, long requestId) {
+    VolumeSnapshotsRecord all = new Catalogue(state).snapshots(volume);
     RevertRecord begun =
         RevertRecord.newBuilder()
             .setPhase(RevertRecord.Phase.COPYING)
             .setSnapshot(snapshot.getSnapshot())
             .setName(snapshot.getName())
-            .setRequestId(request.getRequestId())
+            .setRequestId(requestId)
             .build();
     VolumeSnapshotsRecord.Builder changed = all.toBuilder().setRevert(begun).clearFormerReverts();
-    Stream.concat(Stream.of(last.getRequestId()), all.getFormerRevertsList().stream())
+    Stream.concat(Stream.of(all.getRevert().getRequestId()), all.getFormerRevertsList().stream())
         .filter(id -> id != 0)
         .limit(FORMER_MAX)
         .forEach(changed::addFormerReverts);
-    Catalogue.put(state, volume.getVolume(), changed.build());
-    return reply(begun);
-  }
-
-  private static @Nullable Reply refusal(Catalogue catalogue, VolumeRecord volume, String name) {
-    Reply unreadable = SnapshotOperations.unreadable(catalogue, volume, name);
-    if (unreadable != null) {
-      return unreadable;
-    }
-    for (SessionRecord session : catalogue.sessions()) {
-      if (session.getVolume() == volume.getVolume()) {
-        return Replies.failure(
-            ErrorCode.RESOURCE_BUSY,
-            String.format(
-                "volume '%s' is mounted on %s at %s: unmount it everywhere first",
-                volume.getName(), session.getHost(), session.getMountPoint()));
-      }
-    }
-    return null;
+    Catalogue.put(state, volume, changed.build());
+    return begun;
   }
 
   Reply advance(KvTransaction state, AdvanceRevert step, long nowNs) {
@@ -106,6 +102,9 @@ final class RevertOperations {
     }
     RevertReply next = namespace.reverting(state, step.getVolume(), all, nowNs).step(step);
     put(state, step.getVolume(), all, next.getRevert());
+    if (Reverting.isUnderWay(all.getRevert()) && !Reverting.isUnderWay(next.getRevert())) {
+      new MirrorSwitches(state, step.getVolume(), nowNs).onRevertEnded(next.getRevert());
+    }
     return Reply.newBuilder().setRevert(next).build();
   }
 

@@ -38,6 +38,10 @@ public final class Schedules {
       return Replies.failure(
           ErrorCode.NOT_FOUND, "there is no volume named '" + request.getVolume() + "'");
     }
+    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    if (mirrors.isMirror() && request.getSchedule().getKeep() != 0) {
+      return mirrors.refusal("have a schedule of snapshots");
+    }
     long everySeconds = request.getSchedule().getEverySeconds();
     if (everySeconds < 1 || everySeconds > EVERY_SECONDS_MAX) {
       return Replies.failure(

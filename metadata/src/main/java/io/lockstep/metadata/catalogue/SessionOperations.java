@@ -3,6 +3,7 @@ package io.lockstep.metadata.catalogue;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.kv.Keys;
+import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.EndSession;
@@ -44,6 +45,10 @@ final class SessionOperations {
     if (Replies.isOk(checked)) {
       checked = BackupOperations.checkMount(volume, open);
     }
+    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    if (Replies.isOk(checked)) {
+      checked = MirrorSessions.checkMount(mirrors, open);
+    }
     if (!Replies.isOk(checked)) {
       return checked;
     }
@@ -55,6 +60,9 @@ final class SessionOperations {
         return Replies.failure(ErrorCode.SESSION_ENDED, "a later process serves this mount");
       }
       checked = ExclusiveMounts.check(catalogue, open, volume.getVolume(), former);
+      if (Replies.isOk(checked)) {
+        checked = MirrorSessions.checkAlone(catalogue, open, volume.getVolume());
+      }
       if (!Replies.isOk(checked)) {
         return checked;
       }
@@ -73,6 +81,8 @@ final class SessionOperations {
               .setMount(open.getMount())
               .setPredecessors(open.getPredecessors())
               .setExclusive(ExclusiveMounts.isAsked(catalogue, open))
+              .setKind(MirrorSessions.kind(mirrors, open))
+              .setSnapshot(open.getSnapshot())
               .build();
       if (open.getMount() != 0) {
         session = replace(state, former, session);
@@ -80,6 +90,10 @@ final class SessionOperations {
       session = Estates.onOpened(state, open, session);
       Catalogue.put(state, session);
     }
+    return MirrorSessions.endFormerReaders(state, session, reply(state, volume, session));
+  }
+
+  private static Reply reply(KvReader state, VolumeRecord volume, SessionRecord session) {
     return Reply.newBuilder()
         .setSession(
             SessionReply.newBuilder()
@@ -91,7 +105,9 @@ final class SessionOperations {
                 .setInherited(session.getInherited())
                 .setOrigin(session.getOrigin())
                 .setLastSequence(session.getLastSequence())
-                .addAllSets(catalogue.configs(volume)))
+                .setKind(session.getKind())
+                .setMirror(new Mirrors(state, volume.getVolume()).isMirror())
+                .addAllSets(new Catalogue(state).configs(volume)))
         .build();
   }
 
@@ -169,6 +185,7 @@ final class SessionOperations {
       return reply;
     }
     Estates.deleteIf(state, estate -> estate.getClient().equals(revoke.getName()));
+    Followers.onRevoked(state, revoke.getName());
     RevokeIdentityReply.Builder ended = RevokeIdentityReply.newBuilder();
     for (SessionRecord session : new Catalogue(state).sessions()) {
       if (session.getClient().equals(revoke.getName())) {

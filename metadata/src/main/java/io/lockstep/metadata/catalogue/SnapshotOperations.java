@@ -183,6 +183,12 @@ public final class SnapshotOperations {
     if (refusal != null) {
       return refusal;
     }
+    Reply allowed =
+        MirrorRounds.checkCut(
+            new Mirrors(state, cut.getVolume()), cut.hasMirror() ? cut.getMirror() : null, nowNs);
+    if (!Replies.isOk(allowed)) {
+      return allowed;
+    }
     if (!Delegations.inVolume(state, cut.getVolume()).isEmpty()) {
       return Replies.failure(ErrorCode.CONFLICT, "a mount has yet to send its changes");
     }
@@ -191,6 +197,9 @@ public final class SnapshotOperations {
     SnapshotRecord.Builder sized = SnapshotRecord.newBuilder();
     if (!volume.getOptions().getOwner().isEmpty() && catalogue.level() >= FeatureLevel.FOURTH) {
       sized.setChargedBytes(namespace.charged(state, volume.getVolume()).bytes());
+    }
+    if (cut.hasMirror()) {
+      sized.setMirror(cut.getMirror());
     }
     SnapshotRecord snapshot =
         sized
@@ -207,6 +216,9 @@ public final class SnapshotOperations {
     namespace.skipInodes(state, 1);
     Catalogue.put(
         state, cut.getVolume(), all.toBuilder().addSnapshots(snapshot).setLastSlot(slot).build());
+    if (cut.hasMirror()) {
+      MirrorRounds.onCut(state, cut.getVolume(), snapshot);
+    }
     return reply(snapshot);
   }
 
@@ -232,7 +244,7 @@ public final class SnapshotOperations {
         .toList();
   }
 
-  Reply ready(KvTransaction state, SnapshotReady ready) {
+  Reply ready(KvTransaction state, SnapshotReady ready, long nowNs) {
     Catalogue catalogue = new Catalogue(state);
     VolumeSnapshotsRecord all = catalogue.snapshots(ready.getVolume());
     int index = index(all, ready.getSnapshot());
@@ -248,12 +260,30 @@ public final class SnapshotOperations {
       return Replies.failure(
           ErrorCode.CONFLICT, "all replicas lost power before the snapshot was durable");
     }
-    VolumeSnapshotsRecord noted =
-        all.toBuilder().setSnapshots(index, SnapshotSurvival.onReady(state, snapshot)).build();
-    return put(state, ready.getVolume(), noted, index, State.READY);
+    if (snapshot.hasMirror()) {
+      Reply wanted =
+          MirrorRounds.checkWanted(new Mirrors(state, ready.getVolume()), snapshot.getMirror());
+      if (!Replies.isOk(wanted)) {
+        return wanted;
+      }
+    }
+    SnapshotRecord made =
+        SnapshotSurvival.onReady(state, snapshot).toBuilder().setState(State.READY).build();
+    replace(state, ready.getVolume(), made);
+    if (made.hasMirror()) {
+      MirrorRounds.onReady(state, ready.getVolume(), made, nowNs);
+    }
+    return reply(made);
   }
 
-  Reply retire(KvTransaction state, RetireSnapshot retire) {
+  /** Stores the changed record of a snapshot that is in the list. */
+  static void replace(KvTransaction state, long volume, SnapshotRecord snapshot) {
+    VolumeSnapshotsRecord all = new Catalogue(state).snapshots(volume);
+    int index = index(all, snapshot.getSnapshot());
+    Catalogue.put(state, volume, all.toBuilder().setSnapshots(index, snapshot).build());
+  }
+
+  static Reply retire(KvTransaction state, RetireSnapshot retire) {
     VolumeSnapshotsRecord all = new Catalogue(state).snapshots(retire.getVolume());
     RevertRecord revert = all.getRevert();
     if (Reverting.isUnderWay(revert) && revert.getSnapshot() == retire.getSnapshot()) {
@@ -265,13 +295,11 @@ public final class SnapshotOperations {
       }
     }
     int index = index(all, retire.getSnapshot());
-    return index < 0 ? Replies.OK : put(state, retire.getVolume(), all, index, State.DELETING);
-  }
-
-  private static Reply put(
-      KvTransaction state, long volume, VolumeSnapshotsRecord all, int index, State next) {
-    SnapshotRecord snapshot = all.getSnapshots(index).toBuilder().setState(next).build();
-    Catalogue.put(state, volume, all.toBuilder().setSnapshots(index, snapshot).build());
+    if (index < 0) {
+      return Replies.OK;
+    }
+    SnapshotRecord snapshot = all.getSnapshots(index).toBuilder().setState(State.DELETING).build();
+    replace(state, retire.getVolume(), snapshot);
     return reply(snapshot);
   }
 
@@ -349,6 +377,9 @@ public final class SnapshotOperations {
     SnapshotRow.Builder row = SnapshotRow.newBuilder();
     if (snapshot.hasChargedBytes()) {
       row.setChargedBytes(snapshot.getChargedBytes());
+    }
+    if (snapshot.hasPair()) {
+      row.setPair(snapshot.getPair());
     }
     return row.setName(snapshot.getName())
         .setSlot(snapshot.getSlot())

@@ -43,6 +43,8 @@ final class Tables {
   static final byte STAMP_TIME = (byte) 0xc4; // -> u64, of the newest stamp, in ms since 1970
   static final byte GIVEN_TOKEN = (byte) 0xca; // -> TokenMessage, the newest in the log
   static final byte GIVEN_TOKEN_INDEX = (byte) 0xcb; // -> u64, of the entry with that token
+  static final byte MIRROR = (byte) 0xd0; // volume -> MirrorRecord
+  static final byte MIRROR_CREDENTIALS = (byte) 0xd1; // volume -> MirrorCredentials
   static final byte LEVEL = StoredLevel.TABLE; // -> u64, the feature level; absent = 1
 
   private Tables() {}

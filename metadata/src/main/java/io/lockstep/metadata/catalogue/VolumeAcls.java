@@ -33,7 +33,7 @@ final class VolumeAcls {
               + "' is not empty: its ACLs stay on, or users could gain access");
     }
     for (SessionRecord session : catalogue.sessions()) {
-      if (session.getVolume() == volume.getVolume()) {
+      if (session.getVolume() == volume.getVolume() && !MirrorSessions.isOfService(session)) {
         return Replies.failure(
             ErrorCode.RESOURCE_BUSY,
             String.format(

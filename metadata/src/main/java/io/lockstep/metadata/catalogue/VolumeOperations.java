@@ -179,6 +179,8 @@ public final class VolumeOperations {
         return checked;
       }
       changed = changed.toBuilder().setAclsSince(Catalogue.nextId(state)).build();
+      Catalogue.put(state, changed);
+      return MirrorSessions.endServices(state, volume.getVolume(), reply(catalogue, changed));
     }
     Catalogue.put(state, changed);
     return reply(catalogue, changed);
@@ -222,7 +224,7 @@ public final class VolumeOperations {
     }
     if (volume.getState() == VolumeRecord.State.LIVE) {
       for (SessionRecord session : catalogue.sessions()) {
-        if (session.getVolume() == volume.getVolume()) {
+        if (session.getVolume() == volume.getVolume() && !MirrorSessions.isOfService(session)) {
           return Replies.failure(
               ErrorCode.RESOURCE_BUSY,
               "volume '"
@@ -256,13 +258,14 @@ public final class VolumeOperations {
       }
       boolean whole = volume.getOptions().getRestoredAt().isEmpty();
       if (retire.getWaits() && whole && (files > 0 || all.getSnapshotsCount() > 0)) {
-        return reply(catalogue, Deletions.begin(state, volume, nowNs));
+        Reply waits = reply(catalogue, Deletions.begin(state, volume, nowNs));
+        return MirrorSessions.endServices(state, volume.getVolume(), waits);
       }
     }
     CloneRecords.maybeFail(state, volume, "the new volume was deleted");
     VolumeRecord retired = volume.toBuilder().setState(VolumeRecord.State.DELETING).build();
     Catalogue.put(state, retired);
-    return reply(catalogue, retired);
+    return MirrorSessions.endServices(state, volume.getVolume(), reply(catalogue, retired));
   }
 
   /** An order that names an earlier deletion was overtaken by an undelete. */
@@ -335,6 +338,8 @@ public final class VolumeOperations {
           state, Keys.of(Tables.DEAD_WAITING, set), Keys.of(Tables.DEAD_WAITING, set + 1));
     }
     state.delete(Keys.of(Tables.SNAPSHOTS, volume.getVolume()));
+    state.delete(Keys.of(Tables.MIRROR, volume.getVolume()));
+    Mirrors.forgetCredentials(state, volume.getVolume());
     state.delete(Keys.of(Tables.VOLUME, volume.getVolume()));
   }
 
@@ -359,6 +364,7 @@ public final class VolumeOperations {
         .addAllSets(catalogue.configs(volume))
         .setState(Deletions.waits(volume) ? Deletions.STATE : volume.getState().name())
         .setOptions(volume.getOptions())
+        .setMirror(catalogue.isMirror(volume.getVolume()))
         .addAllBackups(volume.getBackupsList())
         .setMissingSets(MissingSets.of(volume).size())
         .setCreatedMs(volume.getCreatedNs() / 1_000_000);

@@ -7,6 +7,7 @@ import io.lockstep.core.ByteCounts;
 import io.lockstep.core.Phrases;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.catalogue.EventTable;
+import io.lockstep.wire.message.ChangeMirror;
 import io.lockstep.wire.message.EventRow;
 import io.lockstep.wire.message.NoteAction;
 import io.lockstep.wire.message.Request;
@@ -14,9 +15,11 @@ import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.RootDirectory;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Describes an operator's request from its fields, so that new requests and fields need no code
@@ -53,6 +56,9 @@ public record ChangeText(Map<ByteString, String> daemons) {
       NoteAction action = request.getNoteAction();
       return EventTable.notice(action.getKind(), action.getAbout(), action.getText());
     }
+    if (request.hasChangeMirror()) {
+      return of(request.getChangeMirror());
+    }
     FieldDescriptor body =
         Request.getDescriptor().findFieldByNumber(request.getBodyCase().getNumber());
     boolean unschedules =
@@ -82,6 +88,22 @@ public record ChangeText(Map<ByteString, String> daemons) {
                 + (details.isEmpty() ? "" : ": " + String.join(", ", details));
     return EventTable.notice(
         verb.replace(' ', '-'), subjects.isEmpty() ? "" : subjects.get(0), text);
+  }
+
+  /** Like {@code promote mirror photos: force}. The credentials are never looked at. */
+  private EventRow of(ChangeMirror change) {
+    Enum<?> kind = change.hasOrder() ? change.getOrder().getKind() : change.getChangeCase();
+    String verb = kind.name().toLowerCase(Locale.ROOT);
+    List<String> details = new ArrayList<>();
+    Stream.of(change.getFollow().getSettings(), change.getPromote().toBuilder().clearAtMs().build(), change.getAllow())
+        .forEach(part -> part.getAllFields().forEach((field, value) -> addDetails(field, value, details)));
+    if (change.getPromote().getAtMs() != 0) {
+      details.add("an older copy");
+    }
+    return EventTable.notice(
+        "mirror-" + verb,
+        change.getVolume(),
+        "mirror " + verb + " " + change.getVolume() + (details.isEmpty() ? "" : ": " + String.join(", ", details)));
   }
 
   private void addDetails(FieldDescriptor field, Object value, List<String> details) {

@@ -64,6 +64,11 @@ public final class Accounts {
             || ledger.getCountedBelow() != ALL_COUNTED);
   }
 
+  /** Whether any directory has a limit. */
+  public boolean limitDirectories() {
+    return ledger().getDirectories() > 0;
+  }
+
   public long tagsVersion() {
     return ledger().getTagsVersion();
   }

@@ -157,7 +157,11 @@ final class Certificates {
           "a join token is for 1 to " + USES_MAX + " machines, and for up to 30 days");
     }
     boolean provisions = Ownership.provisions(asked.getGrantsList());
-    if (provisions || !asked.getName().isEmpty()) {
+    boolean mirrors = asked.getGrantsList().stream().anyMatch(GrantMessage::getMirror);
+    if (mirrors && asked.getGrantsCount() > 1) {
+      throw new Outcome(ErrorCode.INVALID_ARGUMENT, "a mirror has one volume, and no other right");
+    }
+    if (provisions || mirrors || !asked.getName().isEmpty()) {
       checkName(asked.getName());
     }
     byte[] secret = new byte[SECRET_BYTES];
@@ -175,7 +179,7 @@ final class Certificates {
     then(
         LogOperation.newBuilder().setAddToken(record),
         responder,
-        () -> responder.reply(token(record, secret)));
+        () -> responder.reply(token(record, secret, mirrors ? asked.getGrants(0).getVolume() : "")));
   }
 
   /** Replaces the names of volumes by their ids. */
@@ -202,7 +206,7 @@ final class Certificates {
     return found.getVolume();
   }
 
-  private Reply token(TokenRecord record, byte[] secret) throws Outcome {
+  private Reply token(TokenRecord record, byte[] secret, String mirrorOf) throws Outcome {
     byte[] fingerprint = Authority.fingerprint(Authority.of(authority()).certificate());
     return Reply.newBuilder()
         .setCreateToken(
@@ -215,7 +219,8 @@ final class Certificates {
                         .setId(record.getId())
                         .setSecret(ByteString.copyFrom(secret))
                         .setName(record.getName())
-                        .setCluster(record.getName().isEmpty() ? name.cluster() : 0)
+                        .setMirrorOf(mirrorOf)
+                        .setCluster(record.getName().isEmpty() || !mirrorOf.isEmpty() ? name.cluster() : 0)
                         .setProvisioner(Ownership.provisions(record.getGrantsList()))))
         .build();
   }

@@ -78,6 +78,8 @@ record ChangeRecorder(RequestHandler next, Supplier<MasterContext> leader)
         CHANGES.contains(request.getBodyCase()) && !isPartOfBackup(request) ? leader.get() : null;
     if (context == null
         || request.getAcceptOldCopies().getDryRun()
+        || request.getChangeMirror().getDryRun()
+        || request.getChangeMirror().hasRenew()
         || (request.hasRaiseLevel() && request.getRaiseLevel().getLevel() <= context.level())) {
       next.onRequest(request, payload, responder);
       return;

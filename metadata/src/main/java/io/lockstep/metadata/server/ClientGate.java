@@ -136,7 +136,7 @@ record ClientGate(
         });
   }
 
-  private static boolean isChange(Request request) {
+  static boolean isChange(Request request) {
     return MasterRequests.MUTATIONS.contains(request.getBodyCase())
         || request.hasReportMember()
         || request.getAcquireLease().getMode() == LeaseMode.EXCLUSIVE

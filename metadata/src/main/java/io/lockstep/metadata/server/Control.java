@@ -18,6 +18,7 @@ import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.RenewSessionReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SetTenure;
 import io.lockstep.wire.message.StatFilesystem;
 import java.util.concurrent.TimeUnit;
@@ -100,11 +101,16 @@ final class Control {
           context.log(
               LogOperation.newBuilder().setRevertSnapshot(request.getRevertSnapshot()), then);
       case CLONE_SNAPSHOT -> beginClone(request.getCloneSnapshot(), then);
+      case CHANGE_MIRROR -> lead.mirrors.change(request.getChangeMirror(), name.cluster(), then);
+      case LIST_MIRRORS -> then.accept(lead.mirrors.list(request.getListMirrors()));
+      case ADVANCE_MIRROR ->
+          lead.mirrors.advance(request.getSession(), request.getAdvanceMirror(), then);
+      case ASK_SOURCE -> lead.mirrors.ask(request.getSession(), request.getAskSource(), then);
       case LIST_EVENTS -> then.accept(Historian.list(context, request.getListEvents()));
       case NOTE_ACTION -> then.accept(Replies.OK); // The ChangeRecorder does the rest.
       case LIST_VOLUMES -> then.accept(lead.status.volumes(request.getListVolumes()));
       case GET_VOLUME -> then.accept(lead.status.volume(request.getGetVolume().getName()));
-      case CLUSTER_STATUS -> then.accept(status());
+      case CLUSTER_STATUS -> then.accept(lead.mirrors.addRows(status()));
       case RETIRE_DAEMON ->
           lead.placement.retire(
               request.getRetireDaemon(),
@@ -202,6 +208,8 @@ final class Control {
     Sessions sessions = lead.lasting.sessions();
     long session = renewal.getSession();
     if (renewal.getRenewSession().getPatient()
+        && sessions.kind(session) != SessionKind.MIRROR_WRITER
+        && sessions.kind(session) != SessionKind.MIRROR_READER
         && sessions.tenure(session) == 0
         && sessions.contains(session)
         && context.level() >= FeatureLevel.FOURTH) {

@@ -5,9 +5,11 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.EventTable;
+import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.metadata.history.Chronicle;
 import io.lockstep.metadata.history.ClusterTopics;
+import io.lockstep.metadata.history.MirrorTopics;
 import io.lockstep.metadata.history.Survey;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.namespace.Usage;
@@ -19,6 +21,7 @@ import io.lockstep.wire.message.ListEvents;
 import io.lockstep.wire.message.ListEventsReply;
 import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.MirrorRow;
 import io.lockstep.wire.message.RecordEvents;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.TopicRecord;
@@ -95,13 +98,16 @@ final class Historian {
   private void run() {
     Survey survey = context.level() < FeatureLevel.THIRD ? null : context.read(this::survey);
     Map<String, TopicRecord> topics = context.read(EventTable::topics);
-    if (survey == null || topics == null) {
+    List<MirrorRow> mirrors =
+        context.read(state -> new MirrorRows(state, context.wallTimeNs()).all());
+    if (survey == null || topics == null || mirrors == null) {
       context.after(PAUSE_NS, this::run);
       return;
     }
     lasting.log().otherMasters().forEach(this::maybeAsk);
-    RecordEvents events =
-        ClusterTopics.describe(survey, chronicle.begin(topics, context.nowNs(), wallMs(context)));
+    Chronicle.Round round = chronicle.begin(topics, context.nowNs(), wallMs(context));
+    mirrors.forEach(row -> new MirrorTopics(row, round).describe());
+    RecordEvents events = ClusterTopics.describe(survey, round);
     long sets = survey.volumes().stream().mapToLong(volume -> volume.sets().size()).sum();
     Runnable next = () -> context.after(PAUSE_NS + sets * PAUSE_PER_SET_NS, this::run);
     if (events.equals(RecordEvents.getDefaultInstance())) {

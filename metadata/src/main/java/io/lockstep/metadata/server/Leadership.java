@@ -40,6 +40,7 @@ import io.lockstep.metadata.server.sets.Stamps;
 import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.Clones;
 import io.lockstep.metadata.server.snapshots.DirtySync;
+import io.lockstep.metadata.server.snapshots.MirrorKeeper;
 import io.lockstep.metadata.server.snapshots.Reverts;
 import io.lockstep.metadata.server.snapshots.RoomMaker;
 import io.lockstep.metadata.server.snapshots.SnapshotScheduler;
@@ -94,6 +95,7 @@ final class Leadership {
   final Upgrades upgrades;
   final LockdHost lockdHost;
   final Snapshots snapshots;
+  final MirrorKeeper mirrors;
   final CallBacks callBacks;
   final MountReports reports;
   final Stamps stamps;
@@ -165,6 +167,7 @@ final class Leadership {
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
     roomMaker = new RoomMaker(context, snapshots, sets, daemons);
+    mirrors = new MirrorKeeper(context, namespace, snapshots, roomMaker);
     estates = new EstateExpiry(context, namespace, lasting.openTable(), this::lacksRoom);
     reverts = new Reverts(context, sets, settler);
     clones = new Clones(context, volumes, sets, settler, daemons);
@@ -273,7 +276,9 @@ final class Leadership {
         sizes.onReverting(volume.getSetsList());
         orphans.onReverting(volume.getSetsList());
       } else if (!volume.hasDeletion()) {
-        scheduler.tick(volume, ofVolume);
+        if (!mirrors.tick(volume.getVolume(), ofVolume)) {
+          scheduler.tick(volume, ofVolume);
+        }
         snapshots.expire(volume.getVolume(), ofVolume);
       }
     }
@@ -288,6 +293,7 @@ final class Leadership {
   void onApplied(LogOperation operation, Reply reply, KvReader state) {
     Catalogue catalogue = new Catalogue(state);
     VolumeRow volume = reply.getVolume().getVolume();
+    reply.getEndedSessionsList().forEach(ended -> lasting.lockd().onSessionEnded(ended, false));
     switch (operation.getBodyCase()) {
       case REVOKE_IDENTITY -> revoked = new Identities(state).revoked();
       case SET_HEAL_RATE -> healBytesPerSecond = catalogue.healBytesPerSecond();

@@ -6,9 +6,11 @@ import io.lockstep.metadata.catalogue.Ownership;
 import io.lockstep.metadata.raft.MasterGroup;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.LayoutChange;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.posix.Layouts;
 import java.util.EnumSet;
 import java.util.Set;
@@ -81,13 +83,20 @@ final class MasterRequests {
           BodyCase.SET_REPAIR,
           BodyCase.SCRUB_SIZES,
           BodyCase.SURVEY_SPACE,
+          BodyCase.CHANGE_MIRROR,
+          BodyCase.LIST_MIRRORS,
+          BodyCase.ADVANCE_MIRROR,
+          BodyCase.ASK_SOURCE,
           BodyCase.REVOKE_IDENTITY);
 
   private MasterRequests() {}
 
   /** The feature level below which the request must not reach the log (P19). */
   static int neededLevel(Request request) {
-    if (request.hasSetQuota()) {
+    if (request.hasSetQuota()
+        || request.hasChangeMirror()
+        || request.getOpenSession().getKind() != SessionKind.PLAIN_SESSION
+        || request.getCreateToken().getGrantsList().stream().anyMatch(GrantMessage::getMirror)) {
       return FeatureLevel.SIXTH;
     }
     if (request.getSetAttributes().hasFlags()

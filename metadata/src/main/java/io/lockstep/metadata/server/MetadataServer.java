@@ -491,7 +491,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         new ProvisionerGate(
             all, agent::execute, () -> leading ? lasting.context() : null, this::refuseSession);
     return new LargeRequests(
-        new ClientGate(owning, sessions, objectVolumes, threads, this::refuseSession),
+        new ClientGate(new MirrorGate(owning, sessions), sessions, objectVolumes, threads, this::refuseSession),
         Pool.LARGE_REQUESTS.capacity());
   }
 
@@ -529,6 +529,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             .setClient(peer.holder().name())
             .clearGrants()
             .addAllGrants(mounting(peer))
+            .setSnapshot(raft.level() < FeatureLevel.SIXTH ? "" : asked.getSnapshot())
             .build();
     lead.admission.admit(open, responder::reply, logged -> openSession(open, responder, logged));
   }

@@ -167,6 +167,7 @@ final class Status {
         .setMountPoint(session.getMountPoint())
         .setRenewedMsAgo((nowNs - sessions.renewedNs(id, nowNs)) / 1_000_000)
         .setVersion(session.getVersion())
+        .setKind(session.getKind())
         .setOpenInodes(openTable.openCount(id))
         .build();
   }

@@ -43,7 +43,12 @@ final class VirtualMaster extends MasterRig {
 
   VirtualMaster(int daemonCount, Times times, KeeperTimes keeperTimes, KeeperRules rules)
       throws IOException {
-    this(daemonCount, times, keeperTimes, rules, List.of(), FIRST_WALL_TIME_NS, state -> {});
+    this(daemonCount, times, keeperTimes, rules, List.of(), FIRST_WALL_TIME_NS, state -> {}, false);
+  }
+
+  /** Also records the events that need no operator. */
+  static VirtualMaster withHistory(int daemonCount) throws IOException {
+    return new VirtualMaster(daemonCount, TIMES, KEEPER_TIMES, KeeperRules.PRODUCTION, List.of(), FIRST_WALL_TIME_NS, state -> {}, true);
   }
 
   private VirtualMaster(
@@ -53,7 +58,8 @@ final class VirtualMaster extends MasterRig {
       KeeperRules rules,
       List<LogEntry> logged,
       long startNs,
-      Consumer<KvStore.Batch> restore)
+      Consumer<KvStore.Batch> restore,
+      boolean keepsHistory)
       throws IOException {
     super(daemonCount);
     agent =
@@ -84,6 +90,9 @@ final class VirtualMaster extends MasterRig {
             (what, failure) -> {
               throw new AssertionError(what, failure);
             });
+    if (keepsHistory) {
+      server.keepingHistory(server);
+    }
     start();
     keepBeating();
   }
@@ -119,7 +128,8 @@ final class VirtualMaster extends MasterRig {
         KeeperRules.PRODUCTION,
         log.entries,
         agent.wallTimeNs(),
-        restore);
+        restore,
+        false);
   }
 
   @Override

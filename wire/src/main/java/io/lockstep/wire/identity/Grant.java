@@ -14,10 +14,11 @@ import java.util.stream.Stream;
  * @param role that the holder may announce; never GUEST
  * @param volume that a client may mount; empty = all volumes
  * @param readOnly whether a client may only read
+ * @param mirror whether the client is a mirror of that volume, which reads only snapshots (P51)
  */
-public record Grant(Role role, String volume, boolean readOnly) {
+public record Grant(Role role, String volume, boolean readOnly, boolean mirror) {
   private static final Pattern URI =
-      Pattern.compile("lockstep:([a-z]+)(?::([A-Za-z0-9._-]*):(ro|rw))?");
+      Pattern.compile("lockstep:([a-z]+)(?::([A-Za-z0-9._-]*):(ro|rw|mirror))?");
   private static final Pattern VOLUME = Pattern.compile("[A-Za-z0-9._-]*");
 
   /** Everything: what the shared secret of a cluster on one machine allows. */
@@ -34,6 +35,14 @@ public record Grant(Role role, String volume, boolean readOnly) {
     if (!VOLUME.matcher(volume).matches()) {
       throw new IllegalArgumentException("'" + volume + "' is no name of a volume");
     }
+    if (mirror && (!readOnly || volume.isEmpty())) {
+      throw new IllegalArgumentException("a mirror may only read, and only one volume");
+    }
+  }
+
+  /** Of anything but a mirror. */
+  public Grant(Role role, String volume, boolean readOnly) {
+    this(role, volume, readOnly, false);
   }
 
   /** The whole role. */
@@ -53,10 +62,11 @@ public record Grant(Role role, String volume, boolean readOnly) {
         .anyMatch(grant -> grant.volume.isEmpty() || grant.volume.equals(volume));
   }
 
-  /** How a certificate says it: {@code lockstep:ROLE[:VOLUME:ro|rw]}. */
+  /** How a certificate says it: {@code lockstep:ROLE[:VOLUME:ro|rw|mirror]}. */
   String uri() {
     boolean whole = volume.isEmpty() && !readOnly;
-    return "lockstep:" + role + (whole ? "" : ":" + volume + (readOnly ? ":ro" : ":rw"));
+    String right = mirror ? ":mirror" : readOnly ? ":ro" : ":rw";
+    return "lockstep:" + role + (whole ? "" : ":" + volume + right);
   }
 
   /** Throws BAD_REQUEST for a URI that this version does not know. */
@@ -66,7 +76,8 @@ public record Grant(Role role, String volume, boolean readOnly) {
       for (Role role : Role.values()) {
         if (role.toString().equals(parts.group(1))) {
           String volume = parts.group(2) == null ? "" : parts.group(2);
-          return checked(role, volume, "ro".equals(parts.group(3)));
+          boolean mirror = "mirror".equals(parts.group(3));
+          return checked(role, volume, mirror || "ro".equals(parts.group(3)), mirror);
         }
       }
     }
@@ -78,6 +89,7 @@ public record Grant(Role role, String volume, boolean readOnly) {
         .setRole(role.message())
         .setVolume(volume)
         .setReadOnly(readOnly)
+        .setMirror(mirror)
         .build();
   }
 
@@ -87,12 +99,12 @@ public record Grant(Role role, String volume, boolean readOnly) {
     if (role == null) {
       throw new Outcome(ErrorCode.BAD_REQUEST, "a grant has an unknown role");
     }
-    return checked(role, message.getVolume(), message.getReadOnly());
+    return checked(role, message.getVolume(), message.getReadOnly(), message.getMirror());
   }
 
-  private static Grant checked(Role role, String volume, boolean readOnly) throws Outcome {
+  private static Grant checked(Role role, String volume, boolean readOnly, boolean mirror) throws Outcome {
     try {
-      return new Grant(role, volume, readOnly);
+      return new Grant(role, volume, readOnly, mirror);
     } catch (IllegalArgumentException e) {
       throw new Outcome(ErrorCode.BAD_REQUEST, e.getMessage());
     }
@@ -101,6 +113,9 @@ public record Grant(Role role, String volume, boolean readOnly) {
   /** For people: "admin", or "client of demo (read-only)". */
   @Override
   public String toString() {
+    if (mirror) {
+      return "mirror of " + volume;
+    }
     return role + (volume.isEmpty() ? "" : " of " + volume) + (readOnly ? " (read-only)" : "");
   }
 }

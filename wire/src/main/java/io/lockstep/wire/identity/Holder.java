@@ -89,6 +89,11 @@ public record Holder(String name, List<Grant> grants, int generation) {
     if (may(Role.PROVISIONER)) {
       return "check the clocks";
     }
+    if (isMirror()) {
+      return "if the clocks are right, run 'lockstep client add "
+          + name
+          + " --mirror VOLUME' at the source, and the command that it prints at the mirror";
+    }
     return "if the clocks are right, "
         + (isClient()
             ? "run 'lockstep client add "
@@ -103,6 +108,16 @@ public record Holder(String name, List<Grant> grants, int generation) {
   /** Whether the holder may only mount volumes. */
   public boolean isClient() {
     return !grants.isEmpty() && grants.stream().allMatch(grant -> grant.role() == Role.CLIENT);
+  }
+
+  /** Whether the holder is the mirror of a volume at another site. */
+  public boolean isMirror() {
+    for (Grant grant : grants) {
+      if (grant.mirror()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private static Outcome refused(String why) {

@@ -5,6 +5,7 @@ import io.lockstep.wire.message.EndSession;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.VolumeRecord;
@@ -24,6 +25,10 @@ public record LoggedSessions(Sessions sessions, OpenTable openTable) {
       VolumeRecord volume = catalogue.volume(record.getVolume());
       long set = volume == null || volume.getSetsCount() == 0 ? 0 : volume.getSets(0);
       sessions.add(record, set, nowNs);
+      if (record.getKind() == SessionKind.MIRROR_READER) {
+        // It opens no inode, so no deletion waits for its report (P51).
+        openTable.add(Party.of(record));
+      }
     }
     for (SessionRecord estate : catalogue.estates()) {
       openTable.keepForHeir(Party.of(estate));
@@ -32,6 +37,7 @@ public record LoggedSessions(Sessions sessions, OpenTable openTable) {
 
   /** The log has executed an operation with success. */
   public void onApplied(LogOperation operation, Reply reply, long nowNs) {
+    reply.getEndedSessionsList().forEach(this::remove);
     switch (operation.getBodyCase()) {
       case OPEN_SESSION -> onOpened(reply.getSession(), operation.getOpenSession(), nowNs);
       case END_SESSION -> onEnded(operation.getEndSession());
@@ -49,6 +55,7 @@ public record LoggedSessions(Sessions sessions, OpenTable openTable) {
             .setSession(opened.getSession())
             .setVolume(opened.getVolume())
             .setClient(open.getClient())
+            .setKind(opened.getKind())
             .setInherited(opened.getInherited())
             .setTenure(heir ? open.getTenure() : 0)
             .build();

@@ -5,6 +5,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.growth.CurrentSets;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.message.Push;
+import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SessionRecord;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -36,6 +37,7 @@ public final class Sessions {
     final String client;
     final long set;
     final boolean heir;
+    final SessionKind kind;
     long renewedNs;
     long tenure;
 
@@ -53,6 +55,7 @@ public final class Sessions {
       this.volume = record.getVolume();
       this.client = record.getClient();
       this.set = set;
+      this.kind = record.getKind();
       this.heir = record.getInherited() != 0;
       this.tenure = record.getTenure();
       this.renewedNs = nowNs;
@@ -206,6 +209,14 @@ public final class Sessions {
     }
   }
 
+  /** PLAIN_SESSION also if the session is not open. */
+  public SessionKind kind(long id) {
+    synchronized (lock) {
+      Session session = sessions.get(id);
+      return session == null ? SessionKind.PLAIN_SESSION : session.kind;
+    }
+  }
+
   /** The machine of a session, by its address; empty if it is not known. */
   public String machine(long id) {
     synchronized (lock) {
@@ -223,6 +234,7 @@ public final class Sessions {
               .anyMatch(
                   other ->
                       other.volume == session.volume
+                          && other.kind != SessionKind.MIRROR_READER
                           && !other.machine.isEmpty()
                           && !other.machine.equals(session.machine));
     }

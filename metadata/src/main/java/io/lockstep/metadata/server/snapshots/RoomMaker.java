@@ -61,6 +61,12 @@ public final class RoomMaker {
     return fills().values().stream().anyMatch(DiskPressure.Fill::isNearlyFull);
   }
 
+  boolean usesNearlyFullDisk(VolumeRecord volume) {
+    Map<UUID, DiskPressure.Fill> full = fills();
+    full.values().removeIf(fill -> !fill.isNearlyFull());
+    return usesAny(volume, full.keySet());
+  }
+
   private Map<UUID, DiskPressure.Fill> fills() {
     Map<UUID, DiskPressure.Fill> fills = new HashMap<>();
     for (UUID id : daemons.addresses().keySet()) {

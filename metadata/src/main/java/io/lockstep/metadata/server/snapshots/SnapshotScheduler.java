@@ -34,7 +34,8 @@ public final class SnapshotScheduler {
   /** After a failure. Each try may hold up the writers of the volume. */
   private static final long PAUSE_SECONDS = 60;
 
-  private static final DateTimeFormatter TIME =
+  /** How the names of snapshots tell a time. */
+  static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
 
   private record Job(long volume, long everySeconds) {}

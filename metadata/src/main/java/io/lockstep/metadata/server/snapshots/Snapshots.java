@@ -5,6 +5,8 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
+import io.lockstep.metadata.catalogue.MirrorRounds;
+import io.lockstep.metadata.catalogue.Mirrors;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.metadata.catalogue.UndoSnapshots;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -15,6 +17,7 @@ import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.CutSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.MirrorCut;
 import io.lockstep.wire.message.PruneSnapshot;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireSnapshot;
@@ -33,6 +36,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -182,7 +186,20 @@ public final class Snapshots {
     } else if (found.getState() == State.CUT) {
       then.accept(Replies.failure(ErrorCode.BUSY, "the snapshot is still being made"));
     } else {
-      retire(volume.getVolume(), found.getSnapshot(), then);
+      Reply checked =
+          ports.read(state -> new Mirrors(state, volume.getVolume()).checkDelete(found));
+      if (request.getForce() || checked == null || Replies.isOk(checked)) {
+        retire(volume.getVolume(), found.getSnapshot(), then);
+      } else {
+        then.accept(checked);
+      }
+    }
+  }
+
+  /** The log has begun to delete this snapshot without being asked. May be called again. */
+  void onRetired(long volume, long snapshot) {
+    if (!pruning && !retired.contains(new Retired(volume, snapshot))) {
+      retired.add(new Retired(volume, snapshot));
     }
   }
 
@@ -242,8 +259,17 @@ public final class Snapshots {
       then.accept(noVolume(request.getVolume()));
       return;
     }
-    Creation same = underWay(request.getRequestId());
-    Reply known = same == null ? known(volume, request) : null;
+    create(new Creation(volume, request, everySeconds, null), then);
+  }
+
+  /** The same for mirroring (P51). */
+  void create(VolumeRecord volume, CreateSnapshot request, MirrorCut mirror, Consumer<Reply> then) {
+    create(new Creation(volume, request, 0, mirror), then);
+  }
+
+  private void create(Creation creation, Consumer<Reply> then) {
+    Creation same = underWay(creation.request.getRequestId());
+    Reply known = same == null ? known(creation.volume, creation.request, creation.mirror) : null;
     if (same != null) {
       same.callers.add(then);
     } else if (known != null) {
@@ -251,7 +277,6 @@ public final class Snapshots {
     } else if (current != null && waiting.size() >= WAITING_MAX) {
       then.accept(Replies.failure(ErrorCode.BUSY, "too many snapshots are being made"));
     } else {
-      Creation creation = new Creation(volume, request, everySeconds);
       creation.callers.add(then);
       waiting.add(creation);
       next();
@@ -270,7 +295,7 @@ public final class Snapshots {
   }
 
   /** The answer to a request that needs no new snapshot, or null. */
-  private Reply known(VolumeRecord volume, CreateSnapshot request) {
+  private Reply known(VolumeRecord volume, CreateSnapshot request, @Nullable MirrorCut mirror) {
     VolumeSnapshotsRecord all = snapshots(volume.getVolume());
     for (SnapshotRecord each : all.getSnapshotsList()) {
       if (request.getRequestId() != 0 && each.getRequestId() == request.getRequestId()) {
@@ -289,6 +314,15 @@ public final class Snapshots {
     Reply refusal = SnapshotOperations.refusal(all, request.getName(), undoes);
     if (refusal != null) {
       return refusal;
+    }
+    // Before the writers are paused. The log checks it again.
+    Reply allowed =
+        ports.read(
+            state ->
+                MirrorRounds.checkCut(
+                    new Mirrors(state, volume.getVolume()), mirror, ports.wallTimeNs()));
+    if (allowed != null && !Replies.isOk(allowed)) {
+      return allowed;
     }
     for (long set : volume.getSetsList()) {
       SetConfig config = board.config(set);
@@ -320,10 +354,12 @@ public final class Snapshots {
 
     private final CreateSnapshot request;
     private final long everySeconds;
+    private final @Nullable MirrorCut mirror;
     private final List<Consumer<Reply>> callers = new ArrayList<>();
     private long deadlineNs;
 
-    Creation(VolumeRecord volume, CreateSnapshot request, long everySeconds) {
+    Creation(VolumeRecord volume, CreateSnapshot request, long everySeconds, @Nullable MirrorCut mirror) {
+      this.mirror = mirror;
       this.volume = volume;
       this.request = request;
       this.everySeconds = everySeconds;
@@ -332,7 +368,7 @@ public final class Snapshots {
     void start() {
       deadlineNs = ports.nowNs() + CREATE_NS;
       // Another snapshot may have been made while this one waited.
-      Reply known = known(volume, request);
+      Reply known = known(volume, request, mirror);
       if (known != null) {
         end(known);
       } else {
@@ -395,7 +431,7 @@ public final class Snapshots {
      * From here on, lockd may grant only after the entry was executed, or certainly never will be.
      */
     private void cut(long term) {
-      CutSnapshot cut =
+      CutSnapshot.Builder cut =
           CutSnapshot.newBuilder()
               .setVolume(volume.getVolume())
               .setName(request.getName())
@@ -403,8 +439,10 @@ public final class Snapshots {
               .setAddedSets(volume.getSetsCount() - 1)
               .setEverySeconds(everySeconds)
               .setBeforeRevertTo(request.getBeforeRevertTo())
-              .setRequestId(request.getRequestId())
-              .build();
+              .setRequestId(request.getRequestId());
+      if (mirror != null) {
+        cut.setMirror(mirror);
+      }
       ports.log(ports.operationAfter(lockd.newestToken()).setCutSnapshot(cut), this::onCut);
     }
 

@@ -1,0 +1,172 @@
+package io.lockstep.metadata.catalogue;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.AdvanceMirror;
+import io.lockstep.wire.message.MirrorCut;
+import io.lockstep.wire.message.MirrorOrder;
+import io.lockstep.wire.message.MirrorRecord;
+import io.lockstep.wire.message.MirrorRound;
+import io.lockstep.wire.message.NoteMirror;
+import io.lockstep.wire.message.Pair;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.SessionKind;
+import io.lockstep.wire.message.SessionRecord;
+import io.lockstep.wire.message.SnapshotRecord;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Logs the positions and commits of a mirror's service, and checks each snapshot of a volume that
+ * takes part in mirroring (P51). A commit counts only if the session that has asked for it is open
+ * both at the cut and when the snapshot is ready. Immutable.
+ */
+public final class MirrorRounds {
+  private static final int REQUEST_BYTES_MAX = 64 << 10;
+  private static final Reply ENDED =
+      Replies.failure(ErrorCode.SESSION_ENDED, "the session of this service has ended");
+
+  private MirrorRounds() {}
+
+  static Reply note(KvTransaction state, NoteMirror note, long nowNs) {
+    SessionRecord session = new Catalogue(state).session(note.getSession());
+    SessionKind needed = note.hasAsk() ? SessionKind.MIRROR_READER : SessionKind.MIRROR_WRITER;
+    if (session == null || session.getKind() != needed) {
+      return ENDED;
+    }
+    return note.hasAsk()
+        ? Followers.report(state, session, note.getAsk(), nowNs)
+        : advance(state, session, note.getAdvance());
+  }
+
+  private static Reply advance(KvTransaction state, SessionRecord session, AdvanceMirror advance) {
+    if (advance.getSerializedSize() > REQUEST_BYTES_MAX) {
+      return Replies.failure(ErrorCode.BAD_REQUEST, "a position or report is too long");
+    }
+    if (advance.getSerial() < session.getSerial()) {
+      return Replies.failure(ErrorCode.CONFLICT, "a later request has overtaken this one");
+    }
+    Mirrors mirrors = new Mirrors(state, session.getVolume());
+    MirrorRecord.Builder record = mirrors.record().toBuilder();
+    if (advance.hasRound()) {
+      Reply checked = checkRound(mirrors, advance.getRound());
+      if (!Replies.isOk(checked)) {
+        return checked;
+      }
+      // Once a resync has changed the live tree, no difference to the base describes it.
+      record.setRound(advance.getRound()).setNeedsResync(advance.getRound().getResync());
+    }
+    if (advance.hasReport()) {
+      record.setReport(Mirrors.printable(advance.getReport()));
+    }
+    if (advance.hasCheck()) {
+      record.setCheck(advance.getCheck());
+    }
+    for (MirrorOrder.Builder order : record.getOrdersBuilderList()) {
+      MirrorOrder done = advance.getDone();
+      if (advance.hasDone() && order.getId() == done.getId()) {
+        order.setDone(true).setFailure(done.getFailure()).setResult(done.getResult());
+      }
+    }
+    Mirrors.put(state, session.getVolume(), record);
+    Catalogue.put(state, session.toBuilder().setSerial(advance.getSerial()).build());
+    return Replies.OK;
+  }
+
+  private static Reply checkRound(Mirrors mirrors, MirrorRound round) {
+    long target = round.getTarget().getId();
+    if (target == 0 || mirrors.pair(target).isPresent()) {
+      return Replies.failure(ErrorCode.CONFLICT, "the round has no target, or is committed");
+    }
+    MirrorRecord record = mirrors.record();
+    boolean strays = record.hasRound() && record.getRound().getTarget().getId() != target;
+    return round.getResync() || !(strays || mirrors.needsResync())
+        ? Replies.OK
+        : Replies.failure(
+            ErrorCode.CONFLICT,
+            "the mirror has no base for this round: run 'lockstep mirror resync %s'"
+                .formatted(mirrors.name()));
+  }
+
+  // ---- snapshots
+
+  /** OK, or why the volume cannot have this snapshot now. Null = it is an ordinary one. */
+  public static Reply checkCut(Mirrors mirrors, @Nullable MirrorCut cut, long nowNs) {
+    if (cut == null) {
+      return mirrors.isMirror() ? mirrors.refusal("have snapshots of its own") : Replies.OK;
+    }
+    Reply wanted = checkWanted(mirrors, cut);
+    return Replies.isOk(wanted) && cut.getPurpose() == MirrorCut.Purpose.TARGET
+        ? Followers.checkTarget(mirrors, session(mirrors, cut), cut, nowNs)
+        : wanted;
+  }
+
+  /** OK if the session or switch that has asked for the snapshot still waits for it. */
+  static Reply checkWanted(Mirrors mirrors, MirrorCut cut) {
+    MirrorRecord record = mirrors.record();
+    if (cut.getPurpose() == MirrorCut.Purpose.SAVE
+        || cut.getPurpose() == MirrorCut.Purpose.NEW_BASE) {
+      return cut.getSinceMs() == record.getSinceMs()
+              && MirrorSwitches.waitsFor(record, cut.getPurpose())
+          ? Replies.OK
+          : Replies.failure(ErrorCode.NOT_FOUND, "the switch has ended");
+    }
+    if (session(mirrors, cut) == null) {
+      return ENDED;
+    }
+    boolean isOpen = record.hasRound() && record.getRound().getTarget().getId() == cut.getPair();
+    return isOpen || cut.getPurpose() == MirrorCut.Purpose.TARGET
+        ? Replies.OK
+        : Replies.failure(ErrorCode.INVALID_ARGUMENT, "no round with this target is under way");
+  }
+
+  private static @Nullable SessionRecord session(Mirrors mirrors, MirrorCut cut) {
+    return new Catalogue(mirrors.state()).session(cut.getSession());
+  }
+
+  /** The snapshot is in the list, as CUT. */
+  static void onCut(KvTransaction state, long volume, SnapshotRecord snapshot) {
+    if (snapshot.getMirror().getPurpose() == MirrorCut.Purpose.TARGET) {
+      Followers.onCut(state, session(new Mirrors(state, volume), snapshot.getMirror()), snapshot);
+    }
+  }
+
+  /** The snapshot is in the list, as READY. */
+  static void onReady(KvTransaction state, long volume, SnapshotRecord ready, long nowNs) {
+    SnapshotRecord snapshot = ready.toBuilder().clearMirror().build();
+    SnapshotOperations.replace(state, volume, snapshot);
+    switch (ready.getMirror().getPurpose()) {
+      case COMMIT -> commit(state, volume, snapshot, nowNs);
+      case SAVE -> new MirrorSwitches(state, volume, nowNs).onSaved(snapshot);
+      case NEW_BASE -> new MirrorSwitches(state, volume, nowNs).onNewBase(snapshot);
+      default -> {
+        // A target has had its pair since the cut.
+      }
+    }
+  }
+
+  /** Shows the pair, ends the round and prunes the history, all in one step. */
+  private static void commit(KvTransaction state, long volume, SnapshotRecord made, long nowNs) {
+    Mirrors mirrors = new Mirrors(state, volume);
+    MirrorRecord.Builder record = mirrors.record().toBuilder();
+    Pair.Builder pair = record.getRound().getTarget().toBuilder().clearFollower();
+    pair.setCommittedMs(nowNs / Mirrors.MILLISECOND_NS);
+    SnapshotOperations.replace(state, volume, made.toBuilder().setPair(pair).build());
+    record.clearRound().clearNeedsResync().setBaseSnapshot(made.getSnapshot());
+    record.getReportBuilder().clearError();
+    Mirrors.put(state, volume, record);
+    Set<String> mounted =
+        new Catalogue(state)
+            .sessions().stream()
+                .filter(each -> each.getVolume() == volume)
+                .map(SessionRecord::getSnapshot)
+                .collect(Collectors.toSet());
+    for (SnapshotRecord old : PairHistory.surplus(mirrors.history())) {
+      if (!mounted.contains(old.getName())) {
+        Mirrors.maybeRetire(state, volume, old);
+      }
+    }
+  }
+}
