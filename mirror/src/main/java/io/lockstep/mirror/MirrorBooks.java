@@ -96,7 +96,7 @@ final class MirrorBooks {
   }
 
   private void log(AdvanceMirror.Builder change, long timeoutNs) throws Outcome {
-    serial = Math.max(serial, record().getSerial()) + 1;
+    serial++;
     send(change.setSerial(serial), timeoutNs);
   }
 
