@@ -6,6 +6,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.vfs.Contents;
 import io.lockstep.replication.client.FileContent;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.DirectoryEntry;
@@ -29,6 +30,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -46,7 +48,11 @@ import org.jspecify.annotations.Nullable;
  * the inode of the root, whose owner, times and extended attributes it shows.
  *
  * <p>No lease is needed, because a snapshot never changes. A mount of one snapshot has such a
- * number as its root, and no {@code .snapshots}. Only that mount caches. Immutable.
+ * number as its root, and no {@code .snapshots}. Only that mount caches.
+ *
+ * <p>The mount of a mirror has {@code .snapshots} itself as its root (P51). It shows only the pairs,
+ * and a link {@code latest} to the newest one. That link has the inode 0 in the slot of its target,
+ * so it never changes either. Immutable.
  */
 public final class SnapshotTree {
   /**
@@ -57,10 +63,12 @@ public final class SnapshotTree {
 
   static final ByteString NAME = ByteString.copyFromUtf8(".snapshots");
 
+  private static final ByteString LATEST = ByteString.copyFromUtf8("latest");
   private static final int SLOT_SHIFT = 48;
   private static final int SLOT_MASK = 0x7FFF;
   private static final long INODE_MASK = (1L << SLOT_SHIFT) - 1;
   private static final int DIRECTORY_MODE = 0555;
+  private static final int LINK_MODE = 0777;
   private static final long CACHE_BYTES_MAX = 96 << 20;
   private static final int NANOS = 1_000_000_000;
   private static final String READY = "READY";
@@ -76,12 +84,15 @@ public final class SnapshotTree {
   /** The number of {@code .snapshots}. */
   private final long top;
 
+  private final boolean showsPairs;
+
   public SnapshotTree(MasterCalls master, Contents contents, long root) {
     this.master = master;
     this.contents = contents;
-    this.root = root;
     this.top = number(0, plain(root));
-    this.cache = new SnapshotCache(contains(root) ? CACHE_BYTES_MAX : 0);
+    this.showsPairs = root == top;
+    this.root = showsPairs ? plain(root) : root;
+    this.cache = new SnapshotCache(isInOne(root) ? CACHE_BYTES_MAX : 0);
     this.ahead = new SnapshotReadAhead(master, this::readAll);
   }
 
@@ -90,6 +101,16 @@ public final class SnapshotTree {
   /** Whether this is {@code .snapshots} or something in it. */
   public static boolean contains(long inode) {
     return inode < 0;
+  }
+
+  /** Whether this is something in {@code .snapshots}. */
+  public static boolean isInOne(long inode) {
+    return slot(inode) != 0;
+  }
+
+  /** Whether this is the link {@code latest} of a mirror. */
+  public static boolean isLatest(long inode) {
+    return isInOne(inode) && plain(inode) == 0;
   }
 
   public static long number(int slot, long inode) {
@@ -167,10 +188,13 @@ public final class SnapshotTree {
       return attributes(root);
     }
     if (parent == top && above) {
-      return ask(root).getAttributes();
+      return showsPairs ? attributes(top) : ask(root).getAttributes();
     }
     if (!contains(parent) || (parent == top && name.equals(SELF))) {
       return attributes(top);
+    }
+    if (parent == top && showsPairs && name.equals(LATEST)) {
+      return link(newest(snapshots()).orElseThrow(SnapshotTree::noSuchName));
     }
     if (parent == top) {
       return attributes(number(find(name).getSlot(), root));
@@ -190,13 +214,16 @@ public final class SnapshotTree {
   /** Whether a listing has said that the inode has no extended attribute. */
   public boolean lacksXattrs(long inode) {
     SnapshotCache.Known known = contains(inode) ? cache.find(inode) : null;
-    return known != null && known.entry().getLacksXattrs();
+    return isLatest(inode) || (known != null && known.entry().getLacksXattrs());
   }
 
   public Attributes attributes(long inode) throws Outcome {
     SnapshotCache.Known known = cache.find(inode);
     if (known != null) {
       return known.entry().getAttributes();
+    }
+    if (isLatest(inode)) {
+      return link(inSlotOf(inode));
     }
     Attributes found = numbered(slot(inode), ask(inode).getAttributes());
     return inode == top
@@ -207,6 +234,26 @@ public final class SnapshotTree {
             .setNlink(2)
             .build()
         : found;
+  }
+
+  private Attributes link(SnapshotRow target) throws Outcome {
+    Timestamp made = Convert.timestamp(target.getCreatedMs() * 1_000_000);
+    return Attributes.newBuilder()
+        .setInode(number(target.getSlot(), 0))
+        .setVolume(attributes(top).getVolume())
+        .setType(FileType.SYMLINK)
+        .setMode(LINK_MODE)
+        .setNlink(1)
+        .setSize(target.getNameBytes().size())
+        .setAtime(made)
+        .setMtime(made)
+        .setCtime(made)
+        .build();
+  }
+
+  /** The target of the link {@code latest}. */
+  public ByteString readLatest(long inode) throws Outcome {
+    return inSlotOf(inode).getNameBytes();
   }
 
   /** The attributes with the master's number, and the object that has the bytes. */
@@ -220,7 +267,12 @@ public final class SnapshotTree {
         Request.newBuilder().setListSnapshots(ListSnapshots.getDefaultInstance()).build();
     return master.ask(list).getListSnapshots().getSnapshotsList().stream()
         .filter(snapshot -> snapshot.getState().equals(READY))
+        .filter(snapshot -> !showsPairs || snapshot.getPair().getCommittedMs() != 0)
         .toList();
+  }
+
+  private static Optional<SnapshotRow> newest(List<SnapshotRow> snapshots) {
+    return snapshots.stream().reduce((older, newer) -> newer);
   }
 
   /** The value of {@link #CREATED_XATTR}; empty if this is not the top directory of a snapshot. */
@@ -228,9 +280,13 @@ public final class SnapshotTree {
     if (slot(inode) == 0 || plain(inode) != plain(root)) {
       return ByteString.EMPTY;
     }
+    return ByteString.copyFromUtf8(Long.toString(inSlotOf(inode).getCreatedMs()));
+  }
+
+  private SnapshotRow inSlotOf(long inode) throws Outcome {
     for (SnapshotRow snapshot : snapshots()) {
       if (snapshot.getSlot() == slot(inode)) {
-        return ByteString.copyFromUtf8(Long.toString(snapshot.getCreatedMs()));
+        return snapshot;
       }
     }
     throw new Outcome(ErrorCode.STALE_HANDLE, "the snapshot is not there any more");
@@ -242,7 +298,11 @@ public final class SnapshotTree {
         return snapshot;
       }
     }
-    throw new Outcome(ErrorCode.NOT_FOUND, "there is no snapshot of this name");
+    throw noSuchName();
+  }
+
+  private static Outcome noSuchName() {
+    return new Outcome(ErrorCode.NOT_FOUND, "there is no snapshot of this name");
   }
 
   /** The entries behind {@code cursor}. */
@@ -302,7 +362,8 @@ public final class SnapshotTree {
   /** One entry for each snapshot. Its cursor is the slot, so that it stays valid. */
   private ReadDirectoryReply listAll(long cursor) throws Outcome {
     ReadDirectoryReply.Builder page = ReadDirectoryReply.newBuilder().setParent(root).setEnd(true);
-    snapshots().stream()
+    List<SnapshotRow> all = snapshots();
+    all.stream()
         .filter(snapshot -> snapshot.getSlot() > cursor)
         .sorted(Comparator.comparingInt(SnapshotRow::getSlot))
         .forEach(
@@ -313,6 +374,13 @@ public final class SnapshotTree {
                         .setInode(number(snapshot.getSlot(), root))
                         .setType(FileType.DIRECTORY)
                         .setCursor(snapshot.getSlot())));
+    if (showsPairs && !all.isEmpty() && cursor < SLOT_MASK) {
+      page.addEntriesBuilder()
+          .setName(LATEST)
+          .setInode(number(newest(all).orElseThrow().getSlot(), 0))
+          .setType(FileType.SYMLINK)
+          .setCursor(SLOT_MASK);
+    }
     return page.build();
   }
 

@@ -234,6 +234,9 @@ public final class Vfs implements AutoCloseable {
   }
 
   public ByteString readLink(long inode) throws Outcome {
+    if (SnapshotTree.isLatest(inode)) {
+      return lookups.snapshots().readLatest(inode);
+    }
     ReadLink read = ReadLink.newBuilder().setInode(SnapshotTree.plain(inode)).build();
     Request.Builder query = SnapshotTree.query(inode).setReadLink(read);
     ByteString target = master.ask(query.build()).getReadLink().getTarget();

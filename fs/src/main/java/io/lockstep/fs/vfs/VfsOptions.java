@@ -62,6 +62,11 @@ public record VfsOptions(
     return SnapshotTree.number(slot, directory);
   }
 
+  /** Internal. The root of a vfs that serves the pairs of a mirror (P51). */
+  public static long rootOfPairs(long volumeRoot) {
+    return SnapshotTree.number(0, volumeRoot);
+  }
+
   /**
    * Whether the mount outlives its process (P17). It then lends and holds only what it has noted
    * for a successor, and uses no request that an older successor may not know.
@@ -71,6 +76,6 @@ public record VfsOptions(
   }
 
   public boolean isSnapshot() {
-    return SnapshotTree.contains(root);
+    return SnapshotTree.isInOne(root);
   }
 }

@@ -72,6 +72,9 @@ final class XattrCalls {
       ErrorCode code = name.equals(SELINUX) ? ErrorCode.NOT_SUPPORTED : ErrorCode.NO_ATTRIBUTE;
       throw new Outcome(code, "no such extended attribute");
     }
+    if (SnapshotTree.isLatest(inode)) {
+      return present(ByteString.EMPTY);
+    }
     GetXattr get = GetXattr.newBuilder().setInode(SnapshotTree.plain(inode)).setName(name).build();
     return master.ask(SnapshotTree.query(inode).setGetXattr(get).build()).getGetXattr().getValue();
   }

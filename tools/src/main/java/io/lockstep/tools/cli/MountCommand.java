@@ -19,6 +19,7 @@ import io.lockstep.tools.process.MountProcess;
 import io.lockstep.tools.quickstart.LateMount;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.tools.records.StoppedMount;
+import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -97,7 +98,16 @@ final class MountCommand implements Callable<Integer> {
   private void refuseIfUnknown(MountSettings settings) throws UserError {
     ClusterAddress address = new ClusterAddress(settings.masters(), settings.secretFile());
     try (AdminConnection connection = AdminConnection.open(address)) {
-      mount.volume().find(connection, ASK_NS);
+      VolumeRow volume = mount.volume().find(connection, ASK_NS);
+      if (volume.getMirror() && settings.source().snapshot().isEmpty()) {
+        spec.commandLine()
+            .getErr()
+            .printf(
+                "%s is a mirror: this mount only reads its copies, of which latest is the newest;"
+                    + " 'lockstep mirror promote %s' makes the volume writable%n",
+                volume.getName(), volume.getName())
+            .flush();
+      }
     } catch (Outcome e) {
       // No master answers now. The mount waits for one, and fails if none comes.
     }

@@ -242,7 +242,7 @@ public final class MountProcess {
   }
 
   private boolean movesAccessTimes() {
-    return flags.mount().relatime() && !flags.mount().readOnly();
+    return flags.mount().relatime() && !flags.mount().readOnly() && !staysReadOnly;
   }
 
   private boolean isPatient() {
@@ -312,6 +312,7 @@ public final class MountProcess {
         .setMountPoint(settings.directory().toString())
         .setReadOnly(staysReadOnly)
         .setExclusive(settings.options().contains(MountFlags.EXCLUSIVE))
+        .setSnapshot(settings.source().snapshot())
         .setVersion(Version.TEXT)
         .build();
   }
@@ -361,6 +362,10 @@ public final class MountProcess {
         staysReadOnly = true;
         return openSession(session, grants);
       }
+      if (e.code() == ErrorCode.READ_ONLY && !staysReadOnly && mayOnlyRead(session)) {
+        staysReadOnly = true;
+        return openSession(session, grants);
+      }
       if (e.code() == ErrorCode.NOT_FOUND) {
         throw UserError.failed(
             "no volume \"%s\" (lockstep volume list shows what there is)",
@@ -370,8 +375,20 @@ public final class MountProcess {
     }
   }
 
+  /** A plain mount of a mirror shows its pairs. A demoted volume needs the option ro (P51). */
+  private boolean mayOnlyRead(MasterSession session) throws Outcome {
+    GetVolume volume = GetVolume.newBuilder().setName(settings.source().volume()).build();
+    Request ask = Request.newBuilder().setGetVolume(volume).build();
+    return flags.mount().readOnly()
+        || (!request().getExclusive()
+            && session.ask(ask, Times.DEFAULT.operationNs()).getVolume().getVolume().getMirror());
+  }
+
   private void mount(Vfs vfs, Lifetime lifetime) throws IOException, UserError {
     MountOptions options = flags.mount().withSource(settings.source().device());
+    if (staysReadOnly) {
+      options = options.withReadOnly(true);
+    }
     if (movesAccessTimes() && !vfs.options().relatime()) {
       LOG.warn("relatime needs feature level {}: this mount has noatime", FeatureLevel.SECOND);
       options =

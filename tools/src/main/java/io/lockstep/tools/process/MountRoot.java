@@ -26,6 +26,14 @@ final class MountRoot {
   /** Returns the root for {@link VfsOptions}. */
   static long find(MountSource source, MasterPort master, SessionReply opened)
       throws UserError, Outcome {
+    if (source.snapshot().isEmpty() && opened.getMirror()) {
+      if (!source.directory().isEmpty()) {
+        throw UserError.failed(
+            "volume \"%s\" is a mirror: mount all of it or a snapshot, or first run lockstep mirror promote",
+            source.volume());
+      }
+      return VfsOptions.rootOfPairs(opened.getRoot());
+    }
     if (source.snapshot().isEmpty()) {
       return source.directory().isEmpty()
           ? opened.getRoot()
