@@ -112,14 +112,15 @@ public final class BackupRun {
     KnownWrongSizes.of(status, job.volume()).maybeWarn("backup", messages.notes());
     Repository repository = new Repository(job.target(), messages);
     List<StoredBackup> before = open(repository);
-    long snapshotMs = namedSnapshotMs();
+    SnapshotRow existing = existingSnapshot();
+    long snapshotMs = job.snapshot().isEmpty() ? 0 : existing.getCreatedMs();
     // Stays if this run fails or is killed, and may thus leave data that no backup uses.
     Path unfinished =
         workspace.file(
             "unfinished-" + UUID.nameUUIDFromBytes(job.target().location().getBytes(UTF_8)));
     boolean leftovers = Files.exists(unfinished);
     Files.write(unfinished, new byte[0]);
-    JsonNode summary = storeWithRoom(repository, workspace, snapshot, snapshotMs, before);
+    JsonNode summary = storeWithRoom(repository, workspace, snapshot, existing.getName(), snapshotMs, before);
     List<StoredBackup> after = repository.list();
     StoredBackup made =
         newest(after.stream().filter(each -> !before.contains(each)).toList())
@@ -152,6 +153,7 @@ public final class BackupRun {
       Repository repository,
       Workspace workspace,
       String snapshot,
+      String existing,
       long snapshotMs,
       List<StoredBackup> before)
       throws UserError, IOException, Outcome {
@@ -159,9 +161,9 @@ public final class BackupRun {
       try {
         repository.reserve().ifPresent(SpaceReserve::tryFill);
         JsonNode summary =
-            job.snapshot().isEmpty()
+            existing.isEmpty()
                 ? storeNewSnapshot(repository, workspace, snapshot, newest(before))
-                : store(repository, workspace, job.snapshot(), snapshotMs, newest(before));
+                : store(repository, workspace, existing, snapshotMs, newest(before));
         repository.markComplete(summary.path("snapshot_id").asText());
         return summary;
       } catch (UserError e) {
@@ -213,14 +215,26 @@ public final class BackupRun {
     }
   }
 
-  /** When the snapshot that the job names was made; 0 if it names none. */
-  private long namedSnapshotMs() throws UserError, Outcome {
+  /**
+   * The snapshot that the job names, or else the newest pair of a mirror (P51). The default
+   * instance if the run makes its own.
+   */
+  private SnapshotRow existingSnapshot() throws UserError, Outcome {
+    if (job.snapshot().isEmpty() && volume.getMirror()) {
+      return cluster.snapshots(job.volume()).stream()
+          .filter(row -> row.getState().equals("READY") && row.getPair().getCommittedMs() != 0)
+          .reduce((older, newer) -> newer)
+          .orElseThrow(
+              () ->
+                  UserError.failed(
+                      "mirror %s has no whole copy yet: see lockstep mirror status", job.volume()));
+    }
     if (job.snapshot().isEmpty()) {
-      return 0;
+      return SnapshotRow.getDefaultInstance();
     }
     for (SnapshotRow row : cluster.snapshots(job.volume())) {
       if (row.getName().equals(job.snapshot())) {
-        return row.getCreatedMs();
+        return row;
       }
     }
     throw UserError.failed(

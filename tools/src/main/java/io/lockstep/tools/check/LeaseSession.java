@@ -1,5 +1,6 @@
 package io.lockstep.tools.check;
 
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.SessionEvents;
@@ -78,16 +79,20 @@ public final class LeaseSession implements SharedLeases, Settling, AutoCloseable
   private void ensureOpen() throws Outcome {
     if (!open) {
       connection.master().addListener(new Events());
-      connection
-          .master()
-          .openSession(
-              OpenSession.newBuilder()
-                  .setVolume(volume)
-                  .setPid((int) ProcessHandle.current().pid())
-                  .setMountPoint("(volume check)")
-                  .setReadOnly(!repairs)
-                  .build(),
-              ASK_NS);
+      OpenSession.Builder asked =
+          OpenSession.newBuilder()
+              .setVolume(volume)
+              .setPid((int) ProcessHandle.current().pid())
+              .setMountPoint("(volume check)");
+      try {
+        connection.master().openSession(asked.setReadOnly(!repairs).build(), ASK_NS);
+      } catch (Outcome e) {
+        if (e.code() != ErrorCode.READ_ONLY) {
+          throw e;
+        }
+        // A mirror admits no writer, but lets an operator settle its files (P51).
+        connection.master().openSession(asked.setReadOnly(true).build(), ASK_NS);
+      }
       open = true;
     }
   }

@@ -67,6 +67,7 @@ final class ClientCommand extends CommandGroup {
    * @param sinceMs of the state, since 1970; for one that is invited, when its token expires
    * @param expiresMs when its certificate ends, since 1970; null if it has none that needs renewal
    * @param maybeRenewed whether the certificate may last longer than that
+   * @param mirror whether it is the mirror of its volume, and mounts nothing
    */
   record ClientView(
       String name,
@@ -78,7 +79,8 @@ final class ClientCommand extends CommandGroup {
       boolean provisioner,
       Long expiresMs,
       boolean maybeRenewed,
-      List<ClientRights.VolumeRight> volumes) {
+      List<ClientRights.VolumeRight> volumes,
+      boolean mirror) {
     static ClientView of(IdentityRow row, Instant now) {
       GrantMessage grant = row.getGrants(0);
       ClientRights rights = ClientRights.of(row).orElse(ClientRights.ALL);
@@ -97,7 +99,8 @@ final class ClientCommand extends CommandGroup {
               ? null
               : TimeUnit.NANOSECONDS.toMillis(row.getExpiresNs()),
           !revoked && row.getMaybeRenewed(),
-          rights.volumes());
+          rights.volumes(),
+          grant.getMirror());
     }
 
     private static String state(IdentityRow row, Instant now) {
@@ -176,6 +179,7 @@ final class ClientCommand extends CommandGroup {
                 + " create volumes and use those that it owns.")
     private boolean provisioner;
 
+    @Mixin private MirrorRight mirror;
     @Mixin private IfMissing ifMissing;
 
     /** What JSON shows. Token and command are empty if nothing has changed. Immutable. */
@@ -184,7 +188,9 @@ final class ClientCommand extends CommandGroup {
     @Override
     public Integer call() throws UserError, Outcome {
       options.refuseContradictions(provisioner);
+      mirror.refuseContradictions(provisioner || options.isAnyGiven());
       try (AdminConnection connection = cluster.connect()) {
+        mirror.refuseOtherUse(identities(connection), name);
         if (ifMissing.isGiven() && hasJoined(connection)) {
           if (!output.isJson()) {
             return ifMissing.report(false);
@@ -195,7 +201,7 @@ final class ClientCommand extends CommandGroup {
         JoinToken token =
             provisioner
                 ? create(connection, List.of(Grant.of(Role.PROVISIONER).message()))
-                : invite(connection);
+                : mirror.isGiven() ? inviteMirror(connection) : invite(connection);
         String command = provisioner ? "" : TokenText.command(token);
         if (output.isJson()) {
           output.print(new Invitation(name, TokenText.of(token), command, true));
@@ -210,7 +216,8 @@ final class ClientCommand extends CommandGroup {
           output.out().println(TokenText.of(token));
           output.out().flush();
         } else {
-          output.err().println("Run this on " + name + " within 24 hours. It works once:");
+          String where = mirror.isGiven() ? "a server of " + name : name;
+          output.err().println("Run this on " + where + " within 24 hours. It works once:");
           output.err().flush();
           output.out().println(command);
           output.out().flush();
@@ -255,6 +262,14 @@ final class ClientCommand extends CommandGroup {
 
     private static String access(ClientRights rights) {
       return accessOf(rights, "read-only", "read-write");
+    }
+
+    private JoinToken inviteMirror(AdminConnection connection) throws Outcome, UserError {
+      connection.requireLevel(FeatureLevel.SIXTH, "a mirror");
+      mirror.allow(connection, name, /* dryRun= */ true);
+      JoinToken token = create(connection, List.of(mirror.grant()));
+      mirror.allow(connection, name, /* dryRun= */ false);
+      return token;
     }
 
     private JoinToken invite(AdminConnection connection) throws Outcome, UserError {
@@ -326,7 +341,7 @@ final class ClientCommand extends CommandGroup {
               client.provisioner()
                   ? "its own"
                   : client.volume().isEmpty() ? "all" : client.volume(),
-              accessOf(new ClientRights(client.volumes()), "read", "read and write"),
+              client.mirror() ? "mirror" : accessOf(new ClientRights(client.volumes()), "read", "read and write"),
               client.sessions(),
               invited && client.provisioner()
                   ? ""

@@ -17,7 +17,9 @@ public final class TokenText {
 
   /** The command for the machine that joins. It contains a secret. */
   public static String command(JoinToken token) {
-    return "lockstep join " + of(token);
+    return token.getMirrorOf().isEmpty()
+        ? "lockstep join " + of(token)
+        : "lockstep mirror follow " + token.getMirrorOf() + " " + of(token);
   }
 
   public static String of(JoinToken token) {

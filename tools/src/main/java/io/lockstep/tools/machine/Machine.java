@@ -102,6 +102,10 @@ public final class Machine {
       throw UserError.misuse(
           "this token is for the Kubernetes driver; make one for this machine with 'lockstep client add NAME' on a machine of the cluster");
     }
+    if (!token.getMirrorOf().isEmpty()) {
+      throw UserError.misuse(
+          "this token is for a mirror; run 'lockstep mirror follow VOLUME TOKEN' on a server of the second cluster");
+    }
     if (!token.getName().isEmpty() && !disks.isEmpty()) {
       throw UserError.misuse("this token is for a client, which stores nothing; leave --disk out");
     }

@@ -60,6 +60,10 @@ public final class RightsOptions {
     return !volumes.isEmpty();
   }
 
+  public boolean isAnyGiven() {
+    return namesVolumes() || readOnly || allVolumes || readWrite;
+  }
+
   public void refuseContradictions(boolean provisioner) throws UserError {
     if (provisioner && (namesVolumes() || readOnly)) {
       throw UserError.misuse(

@@ -16,6 +16,7 @@ import io.lockstep.wire.message.DiffSnapshots;
 import io.lockstep.wire.message.DiffSnapshotsReply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevertRecord;
+import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SessionRow;
 import io.lockstep.wire.message.SnapshotRow;
 import java.io.PrintWriter;
@@ -91,7 +92,10 @@ public record UndoableRevert(
       throw UserError.failed("snapshot '%s' comes from a backup, and can only be deleted", target);
     }
     for (SessionRow session : status.getSessionsList()) {
-      if (session.getVolume().equals(volume)) {
+      boolean ofService =
+          session.getKind() == SessionKind.MIRROR_READER
+              || session.getKind() == SessionKind.MIRROR_WRITER;
+      if (session.getVolume().equals(volume) && !ofService) {
         throw UserError.failed(
             "volume '%s' is mounted on %s at %s: unmount it everywhere first",
             volume, session.getHost(), session.getMountPoint());
