@@ -45,8 +45,8 @@ public final class SnapshotChanges {
   private static final int STEP_BYTES = 16 * UNIT;
 
   /**
-   * A copy of the base equals the target up to {@code end} once it has the target's size, and
-   * these changes. Immutable.
+   * A copy of the base equals the target up to {@code end} once it has the target's size, and these
+   * changes. Immutable.
    *
    * @param data must be copied
    * @param holes must be punched

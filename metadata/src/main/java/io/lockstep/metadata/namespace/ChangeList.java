@@ -95,9 +95,7 @@ public final class ChangeList {
   }
 
   private ChangeRow.Builder entryOfTarget(long directory, ByteString name) throws Outcome {
-    return ChangeRow.newBuilder()
-        .setName(name)
-        .setTarget(describe(entry(target, directory, name)));
+    return ChangeRow.newBuilder().setName(name).setTarget(describe(entry(target, directory, name)));
   }
 
   private ChangeRow.@Nullable Builder changedEntry(byte[] key) throws Outcome {

@@ -53,7 +53,8 @@ class ChangeListFuzzTest {
 
   /** An inode of a copy. */
   private static final class Node {
-    final Map<ByteString, Node> entries = new TreeMap<>(ByteString.unsignedLexicographicalComparator());
+    final Map<ByteString, Node> entries =
+        new TreeMap<>(ByteString.unsignedLexicographicalComparator());
     List<Object> facts = List.of();
   }
 
@@ -247,7 +248,9 @@ class ChangeListFuzzTest {
         counterpart(old, row.getBase()).facts = facts(target, row.getTarget().getAttributes());
       }
       Node expected = read(target, volume.root, "", new HashMap<>(), new HashMap<>());
-      assertThat(flat(root, "", new HashMap<>())).as(what).isEqualTo(flat(expected, "", new HashMap<>()));
+      assertThat(flat(root, "", new HashMap<>()))
+          .as(what)
+          .isEqualTo(flat(expected, "", new HashMap<>()));
     }
 
     private static Node counterpart(Map<String, Node> old, ChangedInode inode) {

@@ -15,7 +15,6 @@ import io.lockstep.fs.snapshots.SnapshotChanges.Digests;
 import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
-import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.message.Caller;
@@ -79,7 +78,8 @@ class SnapshotChangesTest {
         }
         scene.it.pass(random.nextInt(3) * random.nextInt(12));
         scene.check(names.get(random.nextInt(names.size())), names.get(names.size() - 1));
-        scene.check(names.get(random.nextInt(names.size())), names.get(random.nextInt(names.size())));
+        scene.check(
+            names.get(random.nextInt(names.size())), names.get(random.nextInt(names.size())));
         if (round == 3) {
           scene.revert(names.get(random.nextInt(names.size())));
         } else if (round == 2) {
@@ -194,7 +194,11 @@ class SnapshotChangesTest {
     ScriptedScene written = () -> new SnapshotChangesTest().writeDuringTheComparisonHidesNoChange();
     ScriptedScene stale = () -> new SnapshotChangesTest().memberOutOfStepGivesNoDigest();
     return Stream.of(
-        written.catches("no second question", CLIENT, "piece.locate(master).object() != piece.object()", "false"),
+        written.catches(
+            "no second question",
+            CLIENT,
+            "piece.locate(master).object() != piece.object()",
+            "false"),
         stale.catches("any epoch", CLIENT, "piece.set(), piece.epoch()", "piece.set(), 0"),
         cheap.catches(
             "any layer", "storage.store.BlockPlaces", "own.layer() == theirs.layer()", "true"),
@@ -203,7 +207,10 @@ class SnapshotChangesTest {
         cheap.catches(
             "no holes", "storage.server.objects.ObjectDiff", ".addAllHoles(messages(holes))", ""),
         fuzz.catches(
-            "no holes between pieces", CLIENT, "range.narrowedTo(0, base.dataEnd())", "Range.NONE"));
+            "no holes between pieces",
+            CLIENT,
+            "range.narrowedTo(0, base.dataEnd())",
+            "Range.NONE"));
   }
 
   @ParameterizedTest
@@ -277,14 +284,17 @@ class SnapshotChangesTest {
 
     void punch(int offset, int length) {
       live = live.clone();
-      Arrays.fill(live, Math.min(offset, live.length), Math.min(offset + length, live.length), (byte) 0);
+      Arrays.fill(
+          live, Math.min(offset, live.length), Math.min(offset + length, live.length), (byte) 0);
       make((files, handle) -> files.allocate(handle, offset, length, true, true, false));
     }
 
     void truncate(int size) {
       live = Arrays.copyOf(live, size);
       Vfs vfs = it.first.mount.vfs();
-      make((files, at) -> vfs.setAttributes(ROOT, files.inode(at), new AttributeChange().size(size)));
+      make(
+          (files, at) ->
+              vfs.setAttributes(ROOT, files.inode(at), new AttributeChange().size(size)));
     }
 
     private void make(Change change) {

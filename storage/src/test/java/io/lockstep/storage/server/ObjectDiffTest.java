@@ -160,7 +160,9 @@ class ObjectDiffTest extends StorageCase {
         byte[] block = filled((int) inode, BLOCK);
         CRC32C sum = new CRC32C();
         sum.update(block, 0, BLOCK - 4);
-        ByteBuffer.wrap(block).order(ByteOrder.LITTLE_ENDIAN).putInt(BLOCK - 4, (int) sum.getValue());
+        ByteBuffer.wrap(block)
+            .order(ByteOrder.LITTLE_ENDIAN)
+            .putInt(BLOCK - 4, (int) sum.getValue());
         cluster.writeAll(inode, LEASE, 1, 0, block);
       }
       assertThat(diffAll(cluster, KEPT, BLOCK).data.ranges()).containsExactly(new Range(0, BLOCK));

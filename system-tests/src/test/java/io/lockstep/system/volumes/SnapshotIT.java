@@ -154,7 +154,10 @@ class SnapshotIT extends ClusterCase {
             "added D/more",
             "added D/new",
             "renamed D/tree -> D/new/moved");
-    assertThat(cluster.ask("snapshot", "diff", VOLUME, "two", "one", "--bytes", "--output", "json").out())
+    assertThat(
+            cluster
+                .ask("snapshot", "diff", VOLUME, "two", "one", "--bytes", "--output", "json")
+                .out())
         .contains("\"changedBytes\" : 12288", own + "/new/moved/in/f");
     assertThat(cluster.ask("snapshot", "diff", VOLUME, "two", "one", "--renames").err())
         .contains("name the older one first");

@@ -77,7 +77,8 @@ final class ChangedBytes implements AutoCloseable {
       transport.close();
       throw e;
     }
-    client = new MountClient(session, opened, ReplicationOptions.DEFAULT, null, new MountRules() {});
+    client =
+        new MountClient(session, opened, ReplicationOptions.DEFAULT, null, new MountRules() {});
     client.serve(client.options(opened.getRoot(), /* relatime= */ false).withReadOnly(true));
     changes = client.changes();
     fromSlot = from.getSlot();

@@ -112,7 +112,9 @@ public final class ObjectDiff extends SteppedRead {
 
   private void compareNext() {
     Range rest = uncompared.poll();
-    if (rest == null || isSpent() || (data.count() >= RANGES_MAX && rest.offset() > range.offset())) {
+    if (rest == null
+        || isSpent()
+        || (data.count() >= RANGES_MAX && rest.offset() > range.offset())) {
       endAt(rest == null ? range.end() : rest.offset());
       answer();
       return;
