@@ -17,6 +17,7 @@ import io.lockstep.fs.vfs.MemoryVfs;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Threads;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
@@ -84,6 +85,10 @@ class SnapshotTreeTest {
   }
 
   private Map<String, Long> list(long directory) throws Outcome {
+    return list(vfs, directory);
+  }
+
+  private static Map<String, Long> list(Vfs vfs, long directory) throws Outcome {
     Map<String, Long> found = new TreeMap<>();
     long handle = vfs.directories().open(directory);
     vfs.directories()
@@ -154,6 +159,36 @@ class SnapshotTreeTest {
     assertThat(find(".snapshots", "cut-1", "..")).isEqualTo(all);
     assertThat(codeOf(() -> find(".snapshots", "unready"))).isEqualTo(ErrorCode.NOT_FOUND);
     assertThat(vfs.listXattr(ROOT, all.getInode())).isEmpty();
+  }
+
+  @Test
+  void mountOfAMirrorShowsOnlyItsPairsAndALinkToTheLatest() throws Outcome {
+    long top = VfsOptions.rootOfPairs(root);
+    try (Vfs mirror = memory.mount(top)) {
+      assertThat(list(mirror, top)).containsOnlyKeys(".", "..");
+      assertThat(codeOf(() -> mirror.lookup(top, name("latest")))).isEqualTo(ErrorCode.NOT_FOUND);
+      file(root, "f", "one");
+      master.commit();
+      long link = mirror.lookup(top, name("latest")).getInode();
+      master.commit();
+      file(root, "half", "a round");
+      master.cut();
+
+      Attributes latest = mirror.lookup(top, name("latest"));
+      assertThat(list(mirror, top))
+          .containsOnlyKeys(".", "..", "cut-1", "cut-2", "latest")
+          .containsEntry("latest", latest.getInode());
+      assertThat(mirror.attributes(latest.getInode())).isEqualTo(latest);
+      assertThat(mirror.readLink(latest.getInode())).isEqualTo(name("cut-2"));
+      assertThat(mirror.readLink(link)).as("a link never changes").isEqualTo(name("cut-1"));
+      assertThat(mirror.listXattr(ROOT, link)).isEmpty();
+      assertThat(codeOf(() -> mirror.getXattr(link, name("user.x")))).isEqualTo(ErrorCode.NO_ATTRIBUTE);
+      long pair = mirror.lookup(top, name("cut-2")).getInode();
+      assertThat(list(mirror, pair)).containsOnlyKeys(".", "..", "f").containsEntry("..", top);
+      assertThat(mirror.lookup(top, name("..")).getInode()).as("not the live tree").isEqualTo(top);
+      assertThat(codeOf(() -> mirror.lookup(top, name("cut-3")))).isEqualTo(ErrorCode.NOT_FOUND);
+      assertThat(codeOf(() -> mirror.makeDirectory(ROOT, top, name("d"), 0755))).isEqualTo(ErrorCode.READ_ONLY);
+    }
   }
 
   /** The file was copied and written after it was opened in the snapshot. */

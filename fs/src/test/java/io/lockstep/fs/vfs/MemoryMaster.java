@@ -44,6 +44,7 @@ public final class MemoryMaster implements MasterPort {
 
   /** What each snapshot shows, by slot. They are never closed. */
   private final Map<Integer, KvStore.Snapshot> snapshots = new TreeMap<>();
+  private final Set<Integer> pairs = new HashSet<>();
 
   /** Where the bytes of a file are in all snapshots, if not in the file. */
   private final Map<Long, Long> kept = new HashMap<>();
@@ -172,11 +173,19 @@ public final class MemoryMaster implements MasterPort {
     return reply.build();
   }
 
+  /** Makes a snapshot as a mirror's commit does. */
+  public synchronized void commit() {
+    pairs.add(cut());
+  }
+
   private Reply listSnapshots() {
     ListSnapshotsReply.Builder list = ListSnapshotsReply.newBuilder();
     for (int slot : snapshots.keySet()) {
-      list.addSnapshots(
-          SnapshotRow.newBuilder().setName("cut-" + slot).setSlot(slot).setState("READY"));
+      SnapshotRow.Builder row = list.addSnapshotsBuilder();
+      row.setName("cut-" + slot).setSlot(slot).setState("READY");
+      if (pairs.contains(slot)) {
+        row.getPairBuilder().setCommittedMs(1);
+      }
     }
     list.addSnapshots(SnapshotRow.newBuilder().setName("unready").setSlot(99).setState("CUT"));
     return Reply.newBuilder().setListSnapshots(list).build();

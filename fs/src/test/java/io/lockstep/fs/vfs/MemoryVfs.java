@@ -10,13 +10,17 @@ public final class MemoryVfs implements AutoCloseable {
   private final Vfs vfs;
 
   public MemoryVfs() {
-    this.vfs =
-        new Vfs(
-            master,
-            new MemoryContents(master),
-            lockd.locks(),
-            VfsOptions.of(MemoryMaster.VOLUME, master.root()),
-            SystemClock.INSTANCE);
+    this.vfs = mount(master.root());
+  }
+
+  /** Another vfs on the same master, which the caller closes. */
+  public Vfs mount(long root) {
+    return new Vfs(
+        master,
+        new MemoryContents(master),
+        lockd.locks(),
+        VfsOptions.of(MemoryMaster.VOLUME, root),
+        SystemClock.INSTANCE);
   }
 
   FileLocks locks() {

@@ -173,6 +173,25 @@ class CertificatesTest {
   }
 
   @Test
+  void tokenOfAMirrorNamesItsVolumeAndBringsOnlyThatRight() throws Exception {
+    long volume = master.createVolume("photos", 1).getVolume();
+    GrantMessage grant = client("photos", true).toBuilder().setMirror(true).build();
+    JoinToken token = token("site-b", grant);
+    assertThat(token.getMirrorOf()).isEqualTo("photos");
+    assertThat(token.getCluster()).isEqualTo(master.server.cluster());
+    Holder mirror = holder(master.ok(enrol(token, "", KeyRequest.create())).getCertificate());
+    assertThat(mirror.grants())
+        .containsExactly(new Grant(Role.CLIENT, Long.toString(volume), true, true));
+    assertThat(Replies.code(mount(mirror, "photos", true))).isEqualTo(ErrorCode.ACCESS_DENIED);
+    assertThat(master.call(enrol(token, "", KeyRequest.create())).getMessage())
+        .contains("has been used", "lockstep client add site-b --mirror");
+
+    Request.Builder wider = Request.newBuilder();
+    wider.getCreateTokenBuilder().setName("c").setUses(1).setLifeS(9).addGrants(grant).addGrants(client("", false));
+    assertThat(Replies.code(master.call(wider.build()))).isEqualTo(ErrorCode.INVALID_ARGUMENT);
+  }
+
+  @Test
   void certificateIsRenewedWithTheSameNameAndGrants() throws Exception {
     Holder laptop = join("laptop", client("", true));
     Request renew =

@@ -178,11 +178,12 @@ final class SnapshotCommand extends CommandGroup {
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connect()) {
         VolumeSnapshots snapshots = new VolumeSnapshots(connection, named.volume);
-        View view = snapshots.measure(snapshots.find(named.name));
+        SnapshotRow row = snapshots.find(named.name);
+        View view = snapshots.measure(row);
         long every = view.everySeconds();
         String origin =
             view.expiresMs() == 0
-                ? "by hand"
+                ? (row.hasPair() ? "for mirroring" : "by hand")
                 : "before a revert, and kept until " + Words.time(view.expiresMs()) + " at most";
         output.print(
             view,

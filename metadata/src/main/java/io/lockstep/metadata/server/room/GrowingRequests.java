@@ -30,6 +30,7 @@ final class GrowingRequests {
       case CREATE_VOLUME -> catalogue.volume(request.getCreateVolume().getName()) == null;
       case CLONE_SNAPSHOT -> catalogue.volume(request.getCloneSnapshot().getNewVolume()) == null;
       case CREATE_SNAPSHOT -> addsSnapshot(catalogue, request.getCreateSnapshot());
+      case ASK_SOURCE -> request.getAskSource().getTarget() != 0;
       default -> false;
     };
   }
