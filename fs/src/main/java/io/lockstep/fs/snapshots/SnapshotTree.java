@@ -50,9 +50,9 @@ import org.jspecify.annotations.Nullable;
  * <p>No lease is needed, because a snapshot never changes. A mount of one snapshot has such a
  * number as its root, and no {@code .snapshots}. Only that mount caches.
  *
- * <p>The mount of a mirror has {@code .snapshots} itself as its root (P51). It shows only the pairs,
- * and a link {@code latest} to the newest one. That link has the inode 0 in the slot of its target,
- * so it never changes either. Immutable.
+ * <p>The mount of a mirror has {@code .snapshots} itself as its root (P51). It shows only the
+ * pairs, and a link {@code latest} to the newest one. That link has the inode 0 in the slot of its
+ * target, so it never changes either. Immutable.
  */
 public final class SnapshotTree {
   /**

@@ -182,12 +182,14 @@ class SnapshotTreeTest {
       assertThat(mirror.readLink(latest.getInode())).isEqualTo(name("cut-2"));
       assertThat(mirror.readLink(link)).as("a link never changes").isEqualTo(name("cut-1"));
       assertThat(mirror.listXattr(ROOT, link)).isEmpty();
-      assertThat(codeOf(() -> mirror.getXattr(link, name("user.x")))).isEqualTo(ErrorCode.NO_ATTRIBUTE);
+      assertThat(codeOf(() -> mirror.getXattr(link, name("user.x"))))
+          .isEqualTo(ErrorCode.NO_ATTRIBUTE);
       long pair = mirror.lookup(top, name("cut-2")).getInode();
       assertThat(list(mirror, pair)).containsOnlyKeys(".", "..", "f").containsEntry("..", top);
       assertThat(mirror.lookup(top, name("..")).getInode()).as("not the live tree").isEqualTo(top);
       assertThat(codeOf(() -> mirror.lookup(top, name("cut-3")))).isEqualTo(ErrorCode.NOT_FOUND);
-      assertThat(codeOf(() -> mirror.makeDirectory(ROOT, top, name("d"), 0755))).isEqualTo(ErrorCode.READ_ONLY);
+      assertThat(codeOf(() -> mirror.makeDirectory(ROOT, top, name("d"), 0755)))
+          .isEqualTo(ErrorCode.READ_ONLY);
     }
   }
 

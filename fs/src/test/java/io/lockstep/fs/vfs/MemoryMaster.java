@@ -44,6 +44,7 @@ public final class MemoryMaster implements MasterPort {
 
   /** What each snapshot shows, by slot. They are never closed. */
   private final Map<Integer, KvStore.Snapshot> snapshots = new TreeMap<>();
+
   private final Set<Integer> pairs = new HashSet<>();
 
   /** Where the bytes of a file are in all snapshots, if not in the file. */

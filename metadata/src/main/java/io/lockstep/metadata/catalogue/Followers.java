@@ -49,7 +49,9 @@ public final class Followers {
   private static Follower find(Mirrors mirrors, SessionRecord session) {
     Follower follower = find(mirrors.record(), name(session));
     // Without certificates, every process is an operator.
-    return session.getClient().isEmpty() ? follower.toBuilder().clearGapSeconds().build() : follower;
+    return session.getClient().isEmpty()
+        ? follower.toBuilder().clearGapSeconds().build()
+        : follower;
   }
 
   private static MirrorRecord.Builder with(MirrorRecord.Builder record, Follower.Builder follower) {
@@ -121,7 +123,10 @@ public final class Followers {
     Mirrors mirrors = new Mirrors(state, volume);
     List<SnapshotRecord> owned = owned(mirrors, session);
     Optional<SnapshotRecord> kept =
-        mirrors.pair(made.getMirror().getBase()).filter(owned::contains).or(() -> Mirrors.last(owned));
+        mirrors
+            .pair(made.getMirror().getBase())
+            .filter(owned::contains)
+            .or(() -> Mirrors.last(owned));
     owned.stream()
         .filter(each -> !each.equals(kept.orElseThrow()))
         .forEach(each -> Mirrors.maybeRetire(state, volume, each));

@@ -73,7 +73,8 @@ public final class MirrorRows {
       return row.build();
     }
     row.setNewestIsBase(newest.isPresent() && newest.equals(mirrors.base()) && !needsResync);
-    Optional<SessionRecord> writer = MirrorSessions.writer(catalogue.sessions(), volume.getVolume());
+    Optional<SessionRecord> writer =
+        MirrorSessions.writer(catalogue.sessions(), volume.getVolume());
     writer.ifPresent(session -> row.setService(session.getHost()));
     // A source whose clock is ahead must not hide a lag.
     Pair pair = row.getNewest().getPair();
@@ -115,7 +116,8 @@ public final class MirrorRows {
     }
     setLag(row, copied.getTakenMs(), follower.getSinceMs());
     String silence = Phrases.duration(Math.max(0, nowMs - follower.getHeardMs()));
-    return row.setCause(cause(row, reader.isPresent() ? "" : "it was last heard " + silence + " ago"))
+    return row.setCause(
+            cause(row, reader.isPresent() ? "" : "it was last heard " + silence + " ago"))
         .build();
   }
 

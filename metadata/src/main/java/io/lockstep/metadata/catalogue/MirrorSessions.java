@@ -55,7 +55,8 @@ final class MirrorSessions {
     if (open.getFormerSession() != 0 && open.getFormerSession() < record.getSessionMin()) {
       return Replies.failure(
           ErrorCode.STALE_HANDLE,
-          volume + "was closed for mirroring while this mount was cut off: unmount and mount again");
+          volume
+              + "was closed for mirroring while this mount was cut off: unmount and mount again");
     }
     if (open.getKind() == SessionKind.MIRROR_WRITER) {
       return state == MirrorRecord.State.FOLLOWING

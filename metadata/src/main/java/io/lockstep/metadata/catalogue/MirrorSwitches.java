@@ -280,7 +280,9 @@ public final class MirrorSwitches {
           ? noMirror()
           : Replies.failure(
               ErrorCode.RESOURCE_BUSY,
-              "mirror '" + volume.getName() + "' does not follow now: see 'lockstep mirror status'");
+              "mirror '"
+                  + volume.getName()
+                  + "' does not follow now: see 'lockstep mirror status'");
     }
     List<MirrorOrder> others =
         record.getOrdersList().stream().filter(each -> each.getKind() != order.getKind()).toList();
@@ -342,7 +344,9 @@ public final class MirrorSwitches {
       } else if (!Reverting.isUnderWay(all.getRevert())) {
         revertTarget()
             .ifPresentOrElse(
-                pair -> RevertOperations.start(state, volume.getVolume(), pair, Catalogue.nextId(state)),
+                pair ->
+                    RevertOperations.start(
+                        state, volume.getVolume(), pair, Catalogue.nextId(state)),
                 () -> stop("the snapshot to go back to was deleted"));
       }
     }
@@ -408,7 +412,9 @@ public final class MirrorSwitches {
     store();
   }
 
-  /** The leader tries again. But a promotion does not wait for its new base, which only saves work. */
+  /**
+   * The leader tries again. But a promotion does not wait for its new base, which only saves work.
+   */
   static Reply fail(KvTransaction state, FailSwitch failure, long nowNs) {
     MirrorSwitches of = new MirrorSwitches(state, failure.getVolume(), nowNs);
     MirrorRecord.Builder record = of.record;

@@ -161,7 +161,8 @@ public record Mirrors(KvReader state, long volume) {
   }
 
   /** Lets {@code change} edit the pair of each snapshot that has one. */
-  static void changePairs(KvTransaction state, long volume, Consumer<SnapshotRecord.Builder> change) {
+  static void changePairs(
+      KvTransaction state, long volume, Consumer<SnapshotRecord.Builder> change) {
     VolumeSnapshotsRecord before = new Catalogue(state).snapshots(volume);
     VolumeSnapshotsRecord.Builder all = before.toBuilder();
     all.getSnapshotsBuilderList().stream().filter(SnapshotRecord.Builder::hasPair).forEach(change);

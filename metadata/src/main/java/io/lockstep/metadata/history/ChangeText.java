@@ -95,15 +95,24 @@ public record ChangeText(Map<ByteString, String> daemons) {
     Enum<?> kind = change.hasOrder() ? change.getOrder().getKind() : change.getChangeCase();
     String verb = kind.name().toLowerCase(Locale.ROOT);
     List<String> details = new ArrayList<>();
-    Stream.of(change.getFollow().getSettings(), change.getPromote().toBuilder().clearAtMs().build(), change.getAllow())
-        .forEach(part -> part.getAllFields().forEach((field, value) -> addDetails(field, value, details)));
+    Stream.of(
+            change.getFollow().getSettings(),
+            change.getPromote().toBuilder().clearAtMs().build(),
+            change.getAllow())
+        .forEach(
+            part ->
+                part.getAllFields().forEach((field, value) -> addDetails(field, value, details)));
     if (change.getPromote().getAtMs() != 0) {
       details.add("an older copy");
     }
     return EventTable.notice(
         "mirror-" + verb,
         change.getVolume(),
-        "mirror " + verb + " " + change.getVolume() + (details.isEmpty() ? "" : ": " + String.join(", ", details)));
+        "mirror "
+            + verb
+            + " "
+            + change.getVolume()
+            + (details.isEmpty() ? "" : ": " + String.join(", ", details)));
   }
 
   private void addDetails(FieldDescriptor field, Object value, List<String> details) {

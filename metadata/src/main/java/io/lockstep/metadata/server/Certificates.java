@@ -179,7 +179,8 @@ final class Certificates {
     then(
         LogOperation.newBuilder().setAddToken(record),
         responder,
-        () -> responder.reply(token(record, secret, mirrors ? asked.getGrants(0).getVolume() : "")));
+        () ->
+            responder.reply(token(record, secret, mirrors ? asked.getGrants(0).getVolume() : "")));
   }
 
   /** Replaces the names of volumes by their ids. */
@@ -220,7 +221,8 @@ final class Certificates {
                         .setSecret(ByteString.copyFrom(secret))
                         .setName(record.getName())
                         .setMirrorOf(mirrorOf)
-                        .setCluster(record.getName().isEmpty() || !mirrorOf.isEmpty() ? name.cluster() : 0)
+                        .setCluster(
+                            record.getName().isEmpty() || !mirrorOf.isEmpty() ? name.cluster() : 0)
                         .setProvisioner(Ownership.provisions(record.getGrantsList()))))
         .build();
   }

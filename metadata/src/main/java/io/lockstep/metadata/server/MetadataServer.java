@@ -491,7 +491,12 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         new ProvisionerGate(
             all, agent::execute, () -> leading ? lasting.context() : null, this::refuseSession);
     return new LargeRequests(
-        new ClientGate(new MirrorGate(owning, sessions), sessions, objectVolumes, threads, this::refuseSession),
+        new ClientGate(
+            new MirrorGate(owning, sessions),
+            sessions,
+            objectVolumes,
+            threads,
+            this::refuseSession),
         Pool.LARGE_REQUESTS.capacity());
   }
 

@@ -20,8 +20,8 @@ import java.util.Set;
 
 /**
  * Keeps each session inside what its kind allows, and each kind with those who may open it (P51).
- * Only a server may write a mirror. A mirror's certificate reads
- * snapshots, and gets no lease. Immutable.
+ * Only a server may write a mirror. A mirror's certificate reads snapshots, and gets no lease.
+ * Immutable.
  */
 record MirrorGate(RequestHandler next, Sessions sessions) implements RequestFilter {
   /** What a mirror may send to its source, beside queries in snapshots. */

@@ -187,7 +187,13 @@ class CertificatesTest {
         .contains("has been used", "lockstep client add site-b --mirror");
 
     Request.Builder wider = Request.newBuilder();
-    wider.getCreateTokenBuilder().setName("c").setUses(1).setLifeS(9).addGrants(grant).addGrants(client("", false));
+    wider
+        .getCreateTokenBuilder()
+        .setName("c")
+        .setUses(1)
+        .setLifeS(9)
+        .addGrants(grant)
+        .addGrants(client("", false));
     assertThat(Replies.code(master.call(wider.build()))).isEqualTo(ErrorCode.INVALID_ARGUMENT);
   }
 

@@ -77,7 +77,8 @@ abstract class MirrorRig {
   /** Through the gates of a master's process. */
   final CompletableFuture<Reply> send(Holder from, Request.Builder request) {
     PeerIdentity peer =
-        new PeerIdentity(Role.CLIENT, from, "test", 0, 0, null, 0, push -> true, FeatureLevel.HIGHEST);
+        new PeerIdentity(
+            Role.CLIENT, from, "test", 0, 0, null, 0, push -> true, FeatureLevel.HIGHEST);
     return MasterRig.send(master.server.confining(master.server), request.build(), peer);
   }
 

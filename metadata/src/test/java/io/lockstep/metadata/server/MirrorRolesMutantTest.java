@@ -30,14 +30,19 @@ class MirrorRolesMutantTest {
 
   @Test
   void serviceThatComesBackIsCaught() {
-    Patch.of(CATALOGUE + "MirrorSessions", "isService(open.getKind()) && open.getFormerSession() != 0", "false")
-        .assertCaughtBy(() -> new MirrorRolesTest().replacedServiceCommitsNothingAndItsSuccessorGoesOn());
+    Patch.of(
+            CATALOGUE + "MirrorSessions",
+            "isService(open.getKind()) && open.getFormerSession() != 0",
+            "false")
+        .assertCaughtBy(
+            () -> new MirrorRolesTest().replacedServiceCommitsNothingAndItsSuccessorGoesOn());
   }
 
   @Test
   void latePositionIsCaught() {
     Patch.of(CATALOGUE + "MirrorRounds", "advance.getSerial() < session.getSerial()", "false")
-        .assertCaughtBy(() -> new MirrorRolesTest().replacedServiceCommitsNothingAndItsSuccessorGoesOn());
+        .assertCaughtBy(
+            () -> new MirrorRolesTest().replacedServiceCommitsNothingAndItsSuccessorGoesOn());
   }
 
   @Test
@@ -49,7 +54,8 @@ class MirrorRolesMutantTest {
   @Test
   void prunedMountIsCaught() {
     Patch.of(CATALOGUE + "MirrorRounds", "!mounted.contains(old.getName())", "true")
-        .assertCaughtBy(() -> new MirrorRolesTest().historyIsPrunedOnlyByCommitsAndSparesAMountedPair());
+        .assertCaughtBy(
+            () -> new MirrorRolesTest().historyIsPrunedOnlyByCommitsAndSparesAMountedPair());
   }
 
   @Test
@@ -60,20 +66,25 @@ class MirrorRolesMutantTest {
 
   @Test
   void promotionOfHalfARoundIsCaught() {
-    Patch.of(CATALOGUE + "MirrorSwitches", "chosen.equals(base) && !record.hasRound()", "chosen.equals(base)")
+    Patch.of(
+            CATALOGUE + "MirrorSwitches",
+            "chosen.equals(base) && !record.hasRound()",
+            "chosen.equals(base)")
         .assertCaughtBy(() -> new MirrorRolesTest().forcedPromotionRevertsAnUnfinishedRound());
   }
 
   @Test
   void mountThatOutlivesADemotionIsCaught() {
     Patch.of(CATALOGUE + "MirrorSwitches", "record.setSessionMin(Catalogue.nextId(state));", "")
-        .assertCaughtBy(() -> new MirrorRolesTest().plannedSwitchShutsOutWritersAndNeedsTheLastPair());
+        .assertCaughtBy(
+            () -> new MirrorRolesTest().plannedSwitchShutsOutWritersAndNeedsTheLastPair());
   }
 
   @Test
   void followWithoutSavingIsCaught() {
     Patch.of(CATALOGUE + "MirrorSwitches", "setHasOwnWork(!empty)", "setHasOwnWork(false)")
-        .assertCaughtBy(() -> new MirrorRolesTest().wayBackSavesUnsentWorkAndRevertsToTheCommonPair());
+        .assertCaughtBy(
+            () -> new MirrorRolesTest().wayBackSavesUnsentWorkAndRevertsToTheCommonPair());
   }
 
   @Test

@@ -22,7 +22,6 @@ import io.lockstep.wire.message.AdvanceMirror;
 import io.lockstep.wire.message.EventRow;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.ListEvents;
-import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.MirrorCredentials;
 import io.lockstep.wire.message.MirrorRecord;
 import io.lockstep.wire.message.MirrorRecord.State;
@@ -66,9 +65,18 @@ class MirrorRolesTest extends MirrorRig {
     expect(ACCESS_DENIED, "", position(id(guest), target(2)));
     expect(READ_ONLY, "promote", snapshot("copy", "mine"));
     Request.Builder other = Request.newBuilder();
-    other.getScheduleSnapshotsBuilder().setVolume("copy").getScheduleBuilder().setEverySeconds(9).setKeep(1);
+    other
+        .getScheduleSnapshotsBuilder()
+        .setVolume("copy")
+        .getScheduleBuilder()
+        .setEverySeconds(9)
+        .setKeep(1);
     expect(READ_ONLY, "promote", master.call(other.build()));
-    other.getRevertSnapshotBuilder().setVolume("copy").setRequestId(1).setName(snapshots("copy").get(0).getName());
+    other
+        .getRevertSnapshotBuilder()
+        .setVolume("copy")
+        .setRequestId(1)
+        .setName(snapshots("copy").get(0).getName());
     expect(READ_ONLY, "promote", master.call(other.build()));
 
     Consumer<OpenSession.Builder> writes = open -> open.setKind(SessionKind.MIRROR_WRITER);
@@ -82,7 +90,9 @@ class MirrorRolesTest extends MirrorRig {
   void replacedServiceCommitsNothingAndItsSuccessorGoesOn() {
     long first = following();
     ByteString place = ByteString.copyFromUtf8("half");
-    ok(advance(first, advance -> advance.getRoundBuilder().setTarget(target(1)).setPosition(place)));
+    ok(
+        advance(
+            first, advance -> advance.getRoundBuilder().setTarget(target(1)).setPosition(place)));
     Request.Builder renew = Request.newBuilder().setSession(first);
     renew.getRenewSessionBuilder().setPatient(true);
     assertThat(ok(call(SERVER, renew)).getRenewSession().getTenure()).isZero();
@@ -91,10 +101,18 @@ class MirrorRolesTest extends MirrorRig {
     expect(
         STALE_HANDLE,
         "",
-        open(SERVER, "copy", open -> open.setKind(SessionKind.MIRROR_WRITER).setFormerSession(first)));
+        open(
+            SERVER,
+            "copy",
+            open -> open.setKind(SessionKind.MIRROR_WRITER).setFormerSession(first)));
 
     long second = writer("copy");
-    MirrorRound round = advance(second, AdvanceMirror.Builder::clear).getMirrors().getMirrors(0).getRecord().getRound();
+    MirrorRound round =
+        advance(second, AdvanceMirror.Builder::clear)
+            .getMirrors()
+            .getMirrors(0)
+            .getRecord()
+            .getRound();
     assertThat(round.getPosition()).isEqualTo(place);
     expect(CONFLICT, "resync", position(second, target(2)));
     ok(position(second, target(1)));
@@ -134,7 +152,8 @@ class MirrorRolesTest extends MirrorRig {
 
     MirrorCredentials next = MirrorCredentials.newBuilder().setCertificate(KEY).build();
     ok(change("copy", change -> change.getRenewBuilder().setCredentials(next)));
-    expect(CONFLICT, "", change("copy", change -> change.getRenewBuilder().getCredentialsBuilder()));
+    expect(
+        CONFLICT, "", change("copy", change -> change.getRenewBuilder().getCredentialsBuilder()));
     assertThat(master.ok(ask.build()).getMirrors().getCredentials()).isEqualTo(next);
     ok(promote("copy", true, 0));
     assertThat(master.ok(ask.build()).getMirrors().getCredentials().getSerializedSize()).isZero();
@@ -159,9 +178,7 @@ class MirrorRolesTest extends MirrorRig {
     round(writer, target(16));
     assertThat(pairs("copy")).hasSize(13).startsWith(1L, 5L);
     pass(5);
-    assertThat(stored(copy))
-        .as("the pruned ones are gone")
-        .hasSize(13);
+    assertThat(stored(copy)).as("the pruned ones are gone").hasSize(13);
   }
 
   @Test
@@ -305,9 +322,7 @@ class MirrorRolesTest extends MirrorRig {
     assertThat(record.hasRound()).isFalse();
     assertThat(record.getNeedsResync() && record.getHasOwnWork()).isTrue();
     for (VolumeRow volume : List.of(photos, copy)) {
-      assertThat(stored(volume))
-          .singleElement()
-          .matches(each -> each.getPair().getId() == 0);
+      assertThat(stored(volume)).singleElement().matches(each -> each.getPair().getId() == 0);
     }
     expect(READ_ONLY, "", open(SERVER, "copy", open -> open.setKind(SessionKind.MIRROR_WRITER)));
   }
@@ -317,7 +332,8 @@ class MirrorRolesTest extends MirrorRig {
   @Test
   void mirrorsCertificateOnlyReadsSnapshots() {
     expect(ACCESS_DENIED, "mounts nothing", open(siteB, "photos", open -> open.setReadOnly(true)));
-    Consumer<OpenSession.Builder> reads = open -> open.setKind(SessionKind.MIRROR_READER).setReadOnly(true);
+    Consumer<OpenSession.Builder> reads =
+        open -> open.setKind(SessionKind.MIRROR_READER).setReadOnly(true);
     expect(ACCESS_DENIED, "not mount", open(siteB, "copy", reads));
     Holder laptop = new Holder("laptop", List.of(Grant.of(Role.CLIENT)));
     expect(ACCESS_DENIED, "--mirror", open(laptop, "photos", reads));

@@ -48,7 +48,15 @@ final class VirtualMaster extends MasterRig {
 
   /** Also records the events that need no operator. */
   static VirtualMaster withHistory(int daemonCount) throws IOException {
-    return new VirtualMaster(daemonCount, TIMES, KEEPER_TIMES, KeeperRules.PRODUCTION, List.of(), FIRST_WALL_TIME_NS, state -> {}, true);
+    return new VirtualMaster(
+        daemonCount,
+        TIMES,
+        KEEPER_TIMES,
+        KeeperRules.PRODUCTION,
+        List.of(),
+        FIRST_WALL_TIME_NS,
+        state -> {},
+        true);
   }
 
   private VirtualMaster(

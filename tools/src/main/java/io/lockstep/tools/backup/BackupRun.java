@@ -120,7 +120,8 @@ public final class BackupRun {
             "unfinished-" + UUID.nameUUIDFromBytes(job.target().location().getBytes(UTF_8)));
     boolean leftovers = Files.exists(unfinished);
     Files.write(unfinished, new byte[0]);
-    JsonNode summary = storeWithRoom(repository, workspace, snapshot, existing.getName(), snapshotMs, before);
+    JsonNode summary =
+        storeWithRoom(repository, workspace, snapshot, existing.getName(), snapshotMs, before);
     List<StoredBackup> after = repository.list();
     StoredBackup made =
         newest(after.stream().filter(each -> !before.contains(each)).toList())

@@ -341,7 +341,9 @@ final class ClientCommand extends CommandGroup {
               client.provisioner()
                   ? "its own"
                   : client.volume().isEmpty() ? "all" : client.volume(),
-              client.mirror() ? "mirror" : accessOf(new ClientRights(client.volumes()), "read", "read and write"),
+              client.mirror()
+                  ? "mirror"
+                  : accessOf(new ClientRights(client.volumes()), "read", "read and write"),
               client.sessions(),
               invited && client.provisioner()
                   ? ""

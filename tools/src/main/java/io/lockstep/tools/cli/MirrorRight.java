@@ -42,7 +42,8 @@ final class MirrorRight {
 
   void refuseContradictions(boolean otherRights) throws UserError {
     if (isGiven() && otherRights) {
-      throw UserError.misuse("--mirror gives all the rights that a mirror needs; leave the others out");
+      throw UserError.misuse(
+          "--mirror gives all the rights that a mirror needs; leave the others out");
     }
     if (gap != null && !isGiven()) {
       throw UserError.misuse("--min-interval needs --mirror VOLUME");
@@ -52,7 +53,9 @@ final class MirrorRight {
     }
   }
 
-  /** A new certificate ends the former one of its name, and with it a mirror or a client's mounts. */
+  /**
+   * A new certificate ends the former one of its name, and with it a mirror or a client's mounts.
+   */
   void refuseOtherUse(List<IdentityRow> identities, String name) throws UserError {
     for (IdentityRow row : identities) {
       if (!row.getName().equals(name) || row.getRevokedNs() != 0 || row.getGrantsCount() == 0) {
@@ -65,13 +68,15 @@ final class MirrorRight {
             name, held.getVolume(), held.getVolume());
       }
       if (!held.getMirror() && isGiven()) {
-        throw UserError.failed("%s has joined this cluster as no mirror: choose another name", name);
+        throw UserError.failed(
+            "%s has joined this cluster as no mirror: choose another name", name);
       }
     }
   }
 
   GrantMessage grant() {
-    return new Grant(Role.CLIENT, volume.text(), /* readOnly= */ true, /* mirror= */ true).message();
+    return new Grant(Role.CLIENT, volume.text(), /* readOnly= */ true, /* mirror= */ true)
+        .message();
   }
 
   /** Without {@code --min-interval}, it only checks that the volume can be a source. */

@@ -213,7 +213,9 @@ final class SnapshotCommand extends CommandGroup {
     @Mixin private ClusterOptions cluster;
     @Mixin private Named named;
 
-    @Option(names = "--force", description = "do not ask, and delete even a snapshot that a mirror needs")
+    @Option(
+        names = "--force",
+        description = "do not ask, and delete even a snapshot that a mirror needs")
     private boolean force;
 
     @Override
@@ -221,7 +223,11 @@ final class SnapshotCommand extends CommandGroup {
       try (AdminConnection connection = cluster.connectToDestroy()) {
         announce(new VolumeSnapshots(connection, named.volume));
         DeleteSnapshot delete =
-            DeleteSnapshot.newBuilder().setVolume(named.volume.text()).setName(named.name).setForce(force).build();
+            DeleteSnapshot.newBuilder()
+                .setVolume(named.volume.text())
+                .setName(named.name)
+                .setForce(force)
+                .build();
         connection.ask(
             Request.newBuilder().setDeleteSnapshot(delete).build(), ClusterOptions.ASK_NS);
         spec.commandLine()

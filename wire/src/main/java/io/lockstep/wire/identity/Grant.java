@@ -102,7 +102,8 @@ public record Grant(Role role, String volume, boolean readOnly, boolean mirror) 
     return checked(role, message.getVolume(), message.getReadOnly(), message.getMirror());
   }
 
-  private static Grant checked(Role role, String volume, boolean readOnly, boolean mirror) throws Outcome {
+  private static Grant checked(Role role, String volume, boolean readOnly, boolean mirror)
+      throws Outcome {
     try {
       return new Grant(role, volume, readOnly, mirror);
     } catch (IllegalArgumentException e) {

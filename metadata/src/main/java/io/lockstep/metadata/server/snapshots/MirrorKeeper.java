@@ -132,7 +132,8 @@ public final class MirrorKeeper {
       note(
           NoteMirror.newBuilder().setSession(id).setAdvance(advance),
           reply ->
-              answer.accept(Replies.isOk(reply) && advance.hasRound() ? checkRoom(session) : reply));
+              answer.accept(
+                  Replies.isOk(reply) && advance.hasRound() ? checkRoom(session) : reply));
     }
   }
 
@@ -241,7 +242,8 @@ public final class MirrorKeeper {
     MirrorRecord record = record(volume);
     if (MirrorSwitches.waitsFor(record, Purpose.SAVE)) {
       boolean joins = record.getState() == MirrorRecord.State.JOINING;
-      maybeSwitch(volume, record, Purpose.SAVE, (joins ? "before-follow-" : "before-promote-") + now());
+      maybeSwitch(
+          volume, record, Purpose.SAVE, (joins ? "before-follow-" : "before-promote-") + now());
     } else if (MirrorSwitches.waitsFor(record, Purpose.NEW_BASE)) {
       long takenMs =
           all.getSnapshotsList().stream()
@@ -295,7 +297,10 @@ public final class MirrorKeeper {
     // A repeat waits for the first try. A later session must not: the first try would fail.
     long requestId = cut.getPair() == 0 ? 0 : 31 * cut.getPair() + cut.getSession();
     snapshots.create(
-        volume, CreateSnapshot.newBuilder().setName(name).setRequestId(requestId).build(), cut.build(), then);
+        volume,
+        CreateSnapshot.newBuilder().setName(name).setRequestId(requestId).build(),
+        cut.build(),
+        then);
   }
 
   private String now() {
@@ -308,6 +313,7 @@ public final class MirrorKeeper {
 
   private MirrorRecord record(long volume) {
     return Objects.requireNonNullElse(
-        context.read(state -> new Mirrors(state, volume).record()), MirrorRecord.getDefaultInstance());
+        context.read(state -> new Mirrors(state, volume).record()),
+        MirrorRecord.getDefaultInstance());
   }
 }

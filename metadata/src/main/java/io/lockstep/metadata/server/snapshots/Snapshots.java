@@ -358,7 +358,11 @@ public final class Snapshots {
     private final List<Consumer<Reply>> callers = new ArrayList<>();
     private long deadlineNs;
 
-    Creation(VolumeRecord volume, CreateSnapshot request, long everySeconds, @Nullable MirrorCut mirror) {
+    Creation(
+        VolumeRecord volume,
+        CreateSnapshot request,
+        long everySeconds,
+        @Nullable MirrorCut mirror) {
       this.mirror = mirror;
       this.volume = volume;
       this.request = request;
