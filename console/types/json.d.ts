@@ -53,6 +53,7 @@ type VolumesPage = { volumes: Summary[]; load: Point[] };
 type VolumePage = {
   minReplicas: number;
   diskClass: string;
+  mirrors: MirrorView[];
   volume: VolumeDetail;
   snapshots: SnapshotLine[] | null;
   load: Point[];
@@ -73,6 +74,7 @@ interface Summary {
 }
 type Condition = "DAMAGED" | "UNREADABLE" | "READ_ONLY" | "DEGRADED" | "SINGLE" | "COMPLETE";
 type Share = { disk: string; state: string; replicas: number };
+type MirrorView = { follower: string; state: string; copyOfMs: number; late: boolean; cause: string };
 type BackupView = { target: string; everySeconds: number; succeededMs: number; failure: string };
 type MountView = { host: string; mountPoint: string; state: string; openFiles: number };
 type SnapshotLine = { name: string; state: string; createdMs: number; everySeconds: number };

@@ -101,7 +101,7 @@
           changed_when: false
         - name: Restart the daemons
           command:
-            argv: "{{ ['systemctl', 'restart', 'lockstep-master', 'lockstep-storage*'] if at_boot else [lockstep, 'cluster', 'restart'] }}"
+            argv: "{{ ['systemctl', 'restart', 'lockstep-master', 'lockstep-storage*', 'lockstep-mirror*'] if at_boot else [lockstep, 'cluster', 'restart'] }}"
         - *healthy
 
 - name: Create the volume

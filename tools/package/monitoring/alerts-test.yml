@@ -109,3 +109,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, volume: v}
             exp_annotations: {summary: "A backup of volume v has failed or is overdue"}
+  - interval: 1m
+    input_series:
+      - {series: 'lockstep_mirror_lag_seconds{volume="v"}', values: 0+60x30}
+      - {series: 'lockstep_mirror_late{volume="v"}', values: 0x15 1x14}
+      - {series: 'lockstep_mirror_differs{volume="v"}', values: 0x15 1x14}
+    alert_rule_test:
+      - {alertname: LockstepMirrorLate, eval_time: 15m}
+      - {alertname: LockstepMirrorDiffers, eval_time: 15m}
+      - alertname: LockstepMirrorLate
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, volume: v}
+            exp_annotations: {summary: "A mirror of volume v lags by 20m 0s; lockstep doctor names the cause"}
+      - alertname: LockstepMirrorDiffers
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, volume: v}
+            exp_annotations: {summary: "The mirror v differs from its source"}

@@ -56,3 +56,13 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "A backup of volume {{ $labels.volume }} has failed or is overdue"}
+      - alert: LockstepMirrorLate
+        expr: max by (volume) (lockstep_mirror_lag_seconds and lockstep_mirror_late == 1)
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "A mirror of volume {{ $labels.volume }} lags by {{ $value | humanizeDuration }}; lockstep doctor names the cause"}
+      - alert: LockstepMirrorDiffers
+        expr: max by (volume) (lockstep_mirror_differs) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The mirror {{ $labels.volume }} differs from its source"}

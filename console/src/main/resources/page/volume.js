@@ -22,11 +22,25 @@ export function volume(frame) {
       tile("Writes need", count(frame.page.minReplicas, "replica")),
       frame.page.diskClass && tile("Class of disks", frame.page.diskClass),
       tile("Scrubbed", ago(scrubbedMs, frame)),
+      frame.page.mirrors.map((row) => mirror(frame, row)),
     ),
     plots(frame.page.load, "As its mounts see it"),
     el(".pair", snapshots(frame, summary.name), backups(frame, summary.backups)),
     el(".pair", replicas(frame.page.volume), mounts(frame.page.volume.mounts)),
   ];
+}
+
+/**
+ * @param {Frame} frame
+ * @param {MirrorView} row
+ */
+function mirror(frame, row) {
+  if (!row.follower && row.state === "demoted") return tile("Demoted", "takes no writes");
+  const age = ago(row.copyOfMs, frame);
+  return tile(row.follower ? `Copied to ${row.follower}` : "Copied from its source", [
+    row.late ? badge(age, "warn") : age,
+    row.cause && el("span.muted", ` ${row.cause}`),
+  ]);
 }
 
 /**

@@ -14,6 +14,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterLink;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.cli.views.MirrorViews;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.VolumeRow;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -65,6 +66,7 @@ final class ConsoleApi implements Site.Api {
       VolumeDetail volume,
       int minReplicas,
       String diskClass,
+      List<MirrorViews.MirrorView> mirrors,
       List<Watcher.SnapshotLine> snapshots,
       List<LoadHistory.Point> load) {}
 
@@ -127,6 +129,10 @@ final class ConsoleApi implements Site.Api {
                   figures.volumes().get(name),
                   row(latest, name).getMinReplicas(),
                   row(latest, name).getOptions().getDiskClass(),
+                  latest.status().getMirrorsList().stream()
+                      .filter(row -> row.getVolume().equals(name))
+                      .map(MirrorViews::view)
+                      .toList(),
                   watcher.snapshots(name),
                   latest.load().of(name))
               : null;

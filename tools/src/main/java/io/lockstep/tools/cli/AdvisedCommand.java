@@ -97,7 +97,7 @@ record AdvisedCommand(
   private static int required(CommandSpec command) {
     // Only a script gives join its token in another way.
     return command.positionalParameters().stream()
-        .mapToInt(each -> each.paramLabel().equals("TOKEN") ? 1 : each.arity().min())
+        .mapToInt(each -> command.name().equals("join") ? 1 : each.arity().min())
         .sum();
   }
 

@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli;
 
+import io.lockstep.tools.cli.mirror.MirrorCommand;
 import io.lockstep.tools.cli.quota.QuotaCommand;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -37,6 +38,7 @@ final class CommandTable {
               new Entry("snapshot", SnapshotCommand.class),
               new Entry("undelete", UndeleteCommand.class),
               new Entry("backup", BackupCommand.class),
+              new Entry("mirror", MirrorCommand.class),
               new Entry("metadata", MetadataCommand.class)),
           group(
               "Manage machines and disks",

@@ -4,6 +4,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.backup.Restore;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.mirror.MirrorRunCommand;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.DatabaseCacheOption;
 import io.lockstep.tools.cli.options.IfMissing;
@@ -490,7 +491,7 @@ final class MachineCommands {
       for (String role : directory.roles()) {
         if (cluster.live(role).isPresent() && Files.notExists(directory.errorFile(role))) {
           throw UserError.failed(
-              "a service manager runs the %s; next: systemctl restart lockstep-master 'lockstep-storage*'",
+              "a service manager runs the %s; next: systemctl restart lockstep-master 'lockstep-storage*' 'lockstep-mirror*'",
               role);
         }
       }
@@ -539,7 +540,7 @@ final class MachineCommands {
     @Parameters(
         paramLabel = "ROLE",
         description =
-            "master, storage, or storage-N for disk N. The role mounts runs no daemon, but restores"
+            "master, storage, storage-N for disk N, or mirror. The role mounts runs no daemon, but restores"
                 + " the mounts that cluster stop has unmounted.")
     private String role;
 
@@ -550,9 +551,13 @@ final class MachineCommands {
         return 0;
       }
       String[] options = where.machine(where.joined()).adopt(role).toArray(String[]::new);
-      return role.equals(ClusterDirectory.MASTER)
-          ? CommandLine.populateCommand(new MasterCommand(), options).call()
-          : CommandLine.populateCommand(new StorageCommand(), options).call();
+      return switch (role) {
+        case ClusterDirectory.MASTER ->
+            CommandLine.populateCommand(new MasterCommand(), options).call();
+        case ClusterDirectory.MIRROR ->
+            CommandLine.populateCommand(new MirrorRunCommand(), options).call();
+        default -> CommandLine.populateCommand(new StorageCommand(), options).call();
+      };
     }
   }
 

@@ -37,6 +37,7 @@ import java.util.stream.Stream;
  *   log/              one file per process, rotated
  *   metrics           the first port for metrics, if the processes serve them
  *   db-cache          the size of the daemons' caches, if one was named ({@link DatabaseCacheFile})
+ *   mirror/           empty; exists if the mirror service runs here
  *   disks             the storage daemons, if a disk was named ({@link DiskList})
  *   disk-classes      their classes, if one was named ({@link DiskClassFile})
  *
@@ -60,6 +61,10 @@ import java.util.stream.Stream;
 public record ClusterDirectory(Path top) {
   public static final String MASTER = "master";
   public static final String MOUNT = "mount";
+
+  /** Internal. The role of the mirror service. */
+  public static final String MIRROR = "mirror";
+
   public static final List<String> STORAGES = List.of("storage-1", "storage-2", "storage-3");
   public static final String HOST = "127.0.0.1";
 
@@ -76,6 +81,7 @@ public record ClusterDirectory(Path top) {
           "metrics",
           "db-cache",
           "disks",
+          MIRROR,
           "disk-classes");
   public static final String STORAGE = "storage";
 
@@ -331,6 +337,9 @@ public record ClusterDirectory(Path top) {
       roles.add(MASTER);
     }
     roles.addAll(storages());
+    if (Files.exists(data(MIRROR))) {
+      roles.add(MIRROR);
+    }
     if (!isMachine()) {
       roles.add(MOUNT);
     }

@@ -35,7 +35,7 @@ public final class TokenText {
   public static JoinToken parseSaved(String text, String source) throws UserError {
     Matcher json = JSON.matcher(text);
     String plain = json.find() ? json.group(1) : text.replaceAll("(?m)#.*|^changed$", "");
-    String[] parts = plain.split("(?U)\\blockstep\\s+join\\s", -1);
+    String[] parts = plain.split("(?U)\\blockstep\\s+(?:join|mirror\\s+follow\\s+\\S+)\\s", -1);
     if (parts.length > 2) {
       throw UserError.misuse("%s has several join commands; keep only one", source);
     }

@@ -11,6 +11,7 @@ import io.lockstep.tools.disks.HiddenData;
 import io.lockstep.tools.disks.StoredDaemon;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.quickstart.LocalMirrorService;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -23,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Starts the daemon of an added disk, and ends that of a removed one. If systemd runs the other
+ * Starts the daemon of an added disk, or the mirror service, and ends the daemon of a removed disk. If systemd runs the other
  * daemons here, it runs that one, too. Confined to its caller.
  */
 public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
@@ -51,6 +52,21 @@ public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
         }
       }
       cluster.awaitReady(role, READY_NS);
+    }
+  }
+
+  /** Internal. From now on, this machine runs the mirror service. Returns when that is ready. */
+  public void addMirrorService() throws IOException, UserError, InterruptedException {
+    LocalMirrorService service = new LocalMirrorService(cluster, progress);
+    DirectoryLock lock = lock();
+    try (lock) {
+      PrivateDirectory.make(cluster.directory().data(ClusterDirectory.MIRROR));
+      if (service.needsStart() && isUnderSystemd()) {
+        systemctl("enable", ClusterDirectory.MIRROR);
+      } else {
+        service.maybeStart();
+      }
+      service.maybeAwait();
     }
   }
 
@@ -200,7 +216,7 @@ public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
   }
 
   private void systemctl(String verb, String role) throws UserError, InterruptedException {
-    List<String> command = List.of("systemctl", verb, "--now", SystemdUnits.ofStorage(role));
+    List<String> command = List.of("systemctl", verb, "--now", SystemdUnits.ofRole(role));
     String text = String.join(" ", command);
     progress.accept(text);
     String failure;

@@ -14,6 +14,7 @@ import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.quickstart.DemoVolume;
 import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.quickstart.LocalMirrorService;
 import io.lockstep.tools.quickstart.LocalProcesses;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.identity.Grant;
@@ -414,6 +415,7 @@ public final class Machine {
         startStorage(role);
       }
     }
+    mirrorService().maybeStart();
     // Also if the start fails: doctor has to find this machine.
     directory.becomeLatest();
   }
@@ -424,6 +426,11 @@ public final class Machine {
         awaitStorage(role);
       }
     }
+    mirrorService().maybeAwait();
+  }
+
+  private LocalMirrorService mirrorService() {
+    return new LocalMirrorService(cluster, progress);
   }
 
   private void awaitStorage(String role) throws IOException, UserError {
@@ -440,7 +447,7 @@ public final class Machine {
   }
 
   /**
-   * Makes the calling process the master or a storage daemon of this machine, so that other
+   * Makes the calling process one of the daemons of this machine, so that other
    * commands find it. Returns the options that it must run with.
    */
   public List<String> adopt(String role) throws IOException, UserError {
@@ -453,9 +460,14 @@ public final class Machine {
           "this machine has no \"%s\", expected %s", role, String.join(" or ", directory.roles()));
     }
     known.keepWanted();
-    List<String> words =
-        role.equals(ClusterDirectory.MASTER) ? masterWords(self, 0) : storageWords(self, role);
-    List<String> options = new ArrayList<>(words.subList(1, words.size()));
+    List<String> options = new ArrayList<>();
+    if (role.equals(ClusterDirectory.MIRROR)) {
+      options.addAll(mirrorService().options());
+    } else {
+      List<String> words =
+          role.equals(ClusterDirectory.MASTER) ? masterWords(self, 0) : storageWords(self, role);
+      options.addAll(words.subList(1, words.size()));
+    }
     options.addAll(cluster.adopt(role));
     directory.becomeLatest();
     return options;

@@ -50,8 +50,8 @@ public record SystemdUnits(LocalCluster cluster, Consumer<String> progress) {
               + " managers can run: lockstep cluster run ROLE");
     }
     ClusterDirectory directory = cluster.directory();
-    // The unit of the master does nothing until this machine has one.
-    List<String> units = new ArrayList<>(List.of("lockstep-master"));
+    // These two units do nothing until this machine has a master, or the mirror service.
+    List<String> units = new ArrayList<>(List.of("lockstep-master", ofRole(ClusterDirectory.MIRROR)));
     directory.storages().forEach(role -> units.add(ofStorage(role)));
     installUnits();
     keepDirectory(DEFAULTS, directory.top());
@@ -72,6 +72,10 @@ public record SystemdUnits(LocalCluster cluster, Consumer<String> progress) {
     if (new ProcessBuilder(script.toString()).inheritIO().start().waitFor() != 0) {
       throw UserError.failed("the units were not installed; mend that, and repeat this command");
     }
+  }
+
+  static String ofRole(String role) {
+    return role.equals(ClusterDirectory.MIRROR) ? "lockstep-mirror" : ofStorage(role);
   }
 
   static String ofStorage(String role) {

@@ -18,6 +18,8 @@ import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.ListQuotas;
 import io.lockstep.wire.message.ListQuotasReply;
+import io.lockstep.wire.message.MirrorRecord;
+import io.lockstep.wire.message.MirrorRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
@@ -104,6 +106,7 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
         alive.add(daemon.getDaemon());
       }
     }
+    status.getMirrorsList().forEach(row -> putMirror(sample, row));
     for (VolumeRow volume : status.getVolumesList()) {
       Labels labels = Labels.of("volume", volume.getName());
       sample.put(Metric.VOLUME_BYTES, labels, volume.getBytes());
@@ -122,6 +125,19 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
         sample.put(Metric.REPLICAS_IN_STEP, ofSet, set.getOpen() ? inStep : 0);
       }
     }
+  }
+
+  private static void putMirror(Sample sample, MirrorRow row) {
+    Labels labels = Labels.of("volume", row.getVolume());
+    if (!row.getFollower().isEmpty()) {
+      labels = labels.add("follower", row.getFollower());
+    } else if (row.getRecord().getState() == MirrorRecord.State.DEMOTED) {
+      return;
+    } else {
+      sample.put(Metric.MIRROR_DIFFERS, labels, !row.getRecord().getCheck().getDifference().isEmpty());
+    }
+    sample.put(Metric.MIRROR_LAG_SECONDS, labels, row.getLagMs() / 1000);
+    sample.put(Metric.MIRROR_LATE, labels, row.getLate());
   }
 
   private static void putBackup(Sample sample, Labels labels, BackupRow row) {

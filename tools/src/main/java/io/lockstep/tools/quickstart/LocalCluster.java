@@ -154,6 +154,11 @@ public final class LocalCluster {
    * @param words the command and its arguments; the command must accept the options of a daemon
    */
   public void start(String role, List<String> words) throws IOException {
+    start(role, words.subList(0, 1), words.subList(1, words.size()));
+  }
+
+  /** The same for a command whose name may have several words. */
+  void start(String role, List<String> name, List<String> arguments) throws IOException {
     refuseForeignProc();
     List<String> command = new ArrayList<>();
     if (!endsWithCaller) {
@@ -161,12 +166,12 @@ public final class LocalCluster {
       command.add("setsid");
     }
     command.add(launcher.toString());
-    command.addAll(words.subList(0, 1));
+    command.addAll(name);
     command.addAll(prepare(role));
     if (endsWithCaller) {
       command.add("--stop-with-stdin");
     }
-    command.addAll(words.subList(1, words.size()));
+    command.addAll(arguments);
     ProcessBuilder builder =
         new ProcessBuilder(command)
             .redirectErrorStream(true)

@@ -123,6 +123,10 @@ public final class LocalProcesses {
     if (role.equals(ClusterDirectory.MOUNT)) {
       return mounts.state(Path.of(address))::join;
     }
+    if (role.equals(ClusterDirectory.MIRROR)) {
+      // It has no port. The masters notice if it hangs.
+      return () -> ProcessState.RUNNING;
+    }
     Probe probe =
         directory.masters().contains(role)
             ? Probe.master(connection, address)

@@ -92,6 +92,7 @@ public final class Quickstart {
         cluster.startStorage(role, master);
       }
     }
+    new LocalMirrorService(cluster, progress).maybeStart();
     if (!mounted) {
       progress.accept("starting mount on " + mount.directory());
       directory.keepMountPoint(mount.directory());

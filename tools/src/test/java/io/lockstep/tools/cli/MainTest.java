@@ -35,7 +35,7 @@ class MainTest {
             + " help volume info)",
         "volume info a b --master x:1 | unexpected argument \"b\" (see: lockstep help volume info)",
         "help volume chek | no command \"chek\"; did you mean check? (see: lockstep help volume)",
-        "status | did you mean cluster status or heal status or quickstart status or doctor?",
+        "status | did you mean cluster status or heal status or mirror status or quickstart status or doctor?",
         "help restore | did you mean undelete or volume undelete or backup restore or metadata restore or snapshot revert?",
         "stauts | did you mean cluster status or",
         "snapshot restore v s | did you mean revert?",

@@ -23,6 +23,7 @@ class MistakesPageTest {
       volume create, volume list, volume info, volume check, volume undelete,
       snapshot create, snapshot list, snapshot info, snapshot diff, snapshot clone, quota set, quota list,
       backup list, backup check, backup restore, backup unwatch, metadata backup,
+      mirror status, mirror sync, mirror check, mirror resync, mirror pause, mirror demote, mirror run,
       cluster status, cluster set, cluster spare, cluster init, cluster token, cluster start,
       cluster restart, cluster enable, cluster run, cluster stop, client add, client list,
       storage, storage list, storage add, storage replace, storage set, storage drain,

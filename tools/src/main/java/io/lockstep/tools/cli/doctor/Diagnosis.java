@@ -14,6 +14,7 @@ import io.lockstep.tools.cli.views.ClassFindings;
 import io.lockstep.tools.cli.views.DaemonWarnings;
 import io.lockstep.tools.cli.views.HealViews;
 import io.lockstep.tools.cli.views.HealViews.MemberView;
+import io.lockstep.tools.cli.views.MirrorViews;
 import io.lockstep.tools.cli.views.MountWaits;
 import io.lockstep.tools.cli.views.QuotaViews;
 import io.lockstep.tools.cli.views.Remedies;
@@ -94,6 +95,7 @@ public final class Diagnosis {
     status.getVolumesList().forEach(volume -> found.addAll(QuotaViews.findings(volume, cluster)));
     found.addAll(ClassFindings.of(status, cluster));
     found.addAll(BackupViews.findings(status, System.currentTimeMillis(), cluster));
+    found.addAll(MirrorViews.findings(status.getMirrorsList(), cluster));
     Map<String, Finding> first = new LinkedHashMap<>();
     found.forEach(each -> first.putIfAbsent(each.about(), each));
     for (List<MemberView> alike : outOfStep(members)) {

@@ -256,6 +256,9 @@ public final class LocalDiagnosis {
 
   /** The name by which the master knows the process. */
   private static String name(String role, ClusterDirectory directory) throws UserError {
+    if (role.equals(ClusterDirectory.MIRROR)) {
+      return "the mirror service of this machine";
+    }
     if (!directory.isMachine()) {
       return role;
     }

@@ -5,8 +5,10 @@ import io.lockstep.core.Shell;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cli.views.MasterViews.MasterView;
+import io.lockstep.tools.cli.views.MirrorViews;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
+import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SessionRow;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -53,6 +55,13 @@ public final class VersionGaps {
       }
     }
     for (SessionRow row : status.getSessionsList()) {
+      if (row.getKind() == SessionKind.MIRROR_WRITER) {
+        all.add(new Running("the mirror service on " + row.getHost(), Build.parse(row.getVersion()).version(), RESTART));
+      }
+      if (MirrorViews.isOfService(row)) {
+        // The source's version need not be that of its mirror.
+        continue;
+      }
       String upgrade =
           "install that version on "
               + row.getHost()

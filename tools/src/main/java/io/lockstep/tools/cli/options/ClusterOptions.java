@@ -108,6 +108,11 @@ public final class ClusterOptions {
     return find(false);
   }
 
+  /** Internal. The same for a destructive command, as in {@link #connectToDestroy}. */
+  public ClusterAddress findToDestroy() throws UserError {
+    return find(true);
+  }
+
   /**
    * @param masters those that an argument names; they win over the options. Empty = none
    */

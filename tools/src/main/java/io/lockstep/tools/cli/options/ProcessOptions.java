@@ -3,8 +3,8 @@ package io.lockstep.tools.cli.options;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
 
-/** The ready file, log file and stop condition of a process. Confined to its command. */
-final class ProcessOptions {
+/** The ready file, log file and stop condition of a process. Internal. Confined to its command. */
+public final class ProcessOptions {
   @Option(
       names = "--ready-file",
       paramLabel = "FILE",
@@ -24,16 +24,16 @@ final class ProcessOptions {
   private boolean stopWithStdin;
 
   /** The file to write when the process is ready; null = none. */
-  Path readyFile() {
+  public Path readyFile() {
     return readyFile;
   }
 
   /** The log file; null = stderr. */
-  Path logFile() {
+  public Path logFile() {
     return logFile;
   }
 
-  boolean stopWithStdin() {
+  public boolean stopWithStdin() {
     return stopWithStdin;
   }
 }

@@ -30,6 +30,14 @@ public final class TokenSource {
               + " processes shows it")
   private Path file;
 
+  /** Internal. For a command that has other arguments before the token. */
+  public static TokenSource of(List<String> words, Path file) {
+    TokenSource source = new TokenSource();
+    source.words = words;
+    source.file = file;
+    return source;
+  }
+
   /** Empty if none was given, or the file is empty. */
   public Optional<JoinToken> read() throws UserError {
     if (file == null) {

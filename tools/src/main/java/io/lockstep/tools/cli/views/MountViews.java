@@ -69,6 +69,9 @@ public final class MountViews {
     }
     List<MountView> views = new ArrayList<>();
     for (SessionRow session : status.getSessionsList()) {
+      if (MirrorViews.isOfService(session)) {
+        continue;
+      }
       Optional<ReadyFile> mount = local.stream().filter(each -> isOf(each, session)).findFirst();
       if (mount.isEmpty() && !isGone(session)) {
         views.add(view(session, remote(session), NextStep.ELSEWHERE));
