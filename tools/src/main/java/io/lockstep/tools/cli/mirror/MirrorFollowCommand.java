@@ -156,7 +156,7 @@ final class MirrorFollowCommand implements Callable<Integer> {
         mirror.progress().accept("waiting for the first copy, which goes on after Ctrl-C");
         mirror.await(MirrorRow::hasNewest);
       }
-      row = mirror.row();
+      row = mirror.awaitService();
       output.print(MirrorViews.view(row), MirrorViews.mirrors(List.of(row)));
       return 0;
     }

@@ -98,7 +98,7 @@ final class MirrorPromoteCommand implements Callable<Integer> {
       }
       MirrorViews.report(output, mirror.name(), row, "volume " + mirror.name() + " takes writes" + how);
       if (before != State.WRITABLE && before != State.DEMOTED) {
-        output.err().println("mounts from before stay read-only; to let the other site follow this one: lockstep client add NAME --mirror " + mirror.name());
+        output.err().println("mount it again to write; to let the other site follow this one: lockstep client add NAME --mirror " + mirror.name());
       }
       return 0;
     }

@@ -27,6 +27,9 @@ record MirroredVolume(Mirrors mirrors, String name, Consumer<String> progress) {
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
   private static final long LINE_NS = TimeUnit.SECONDS.toNanos(3);
 
+  /** An order fails with each session of the service, and a demotion alone ends one. */
+  private static final int TRIES_MAX = 3;
+
   /** Long enough for the service of another server to take over, or for a master to restart. */
   private static final long TROUBLE_NS = TimeUnit.SECONDS.toNanos(45);
 
@@ -73,16 +76,23 @@ record MirroredVolume(Mirrors mirrors, String name, Consumer<String> progress) {
   /** Has the service do this. Returns when it has, and fails if that has failed. */
   MirrorOrder order(MirrorOrder.Kind kind) throws UserError, Outcome {
     requireFollowing(awaitSwitch());
-    MirrorOrder.Builder order =
-        MirrorOrder.newBuilder().setKind(kind).setId(AdminConnection.newRequestId());
-    change(ChangeMirror.newBuilder().setOrder(order));
-    // A later order of this kind replaces this one, and does its work.
-    MirrorOrder done = done(await(row -> done(row, kind).isPresent()), kind).orElseThrow();
-    if (!done.getFailure().isEmpty()) {
-      throw UserError.failed(
-          "the mirror %s has failed: %s; its service tries again by itself", name, done.getFailure());
+    for (int tries = 1; ; tries++) {
+      MirrorOrder.Builder order =
+          MirrorOrder.newBuilder().setKind(kind).setId(AdminConnection.newRequestId());
+      change(ChangeMirror.newBuilder().setOrder(order));
+      // A later order of this kind replaces this one, and does its work.
+      MirrorRow row = await(each -> done(each, kind).isPresent());
+      MirrorOrder done = done(row, kind).orElseThrow();
+      boolean differs =
+          kind == MirrorOrder.Kind.CHECK && !row.getRecord().getCheck().getDifference().isEmpty();
+      if (done.getFailure().isEmpty() || differs) {
+        return done;
+      }
+      if (tries == TRIES_MAX) {
+        throw UserError.failed(
+            "the mirror %s has failed: %s; its service tries again by itself", name, done.getFailure());
+      }
     }
-    return done;
   }
 
   private static Optional<MirrorOrder> done(MirrorRow row, MirrorOrder.Kind kind) {
@@ -110,6 +120,12 @@ record MirroredVolume(Mirrors mirrors, String name, Consumer<String> progress) {
       }
       lineNs = pause(row, lineNs);
     }
+  }
+
+  /** Gives a service that has just started some seconds to open its session. */
+  MirrorRow awaitService() throws UserError, Outcome {
+    long deadlineNs = System.nanoTime() + LINE_NS;
+    return await(row -> !row.getService().isEmpty() || System.nanoTime() - deadlineNs > 0);
   }
 
   private void requireFollowing(MirrorRow row) throws UserError {
