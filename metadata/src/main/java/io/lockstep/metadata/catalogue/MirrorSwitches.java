@@ -8,7 +8,6 @@ import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeMirror;
 import io.lockstep.wire.message.FailSwitch;
-import io.lockstep.wire.message.Follower;
 import io.lockstep.wire.message.MirrorCut;
 import io.lockstep.wire.message.MirrorOrder;
 import io.lockstep.wire.message.MirrorRecord;
@@ -186,7 +185,7 @@ public final class MirrorSwitches {
           ? undemote(promote.getForce())
           : Replies.failure(
               ErrorCode.INVALID_ARGUMENT,
-              "volume '%s' is no mirror: 'lockstep snapshot revert' takes it back in time"
+              "volume '%s' is no mirror: 'lockstep snapshot revert VOLUME NAME' takes it back in time"
                   .formatted(name));
     }
     Optional<SnapshotRecord> base = mirrors.base().filter(it -> !mirrors.needsResync());
@@ -236,13 +235,15 @@ public final class MirrorSwitches {
     if (record.getState() == State.WRITABLE) {
       return Replies.OK;
     }
-    for (Follower follower : record.getFollowersList()) {
-      if (!force && follower.getCutMs() >= record.getSinceMs()) {
-        return Replies.failure(
-            ErrorCode.NOT_PERMITTED,
-            "the mirror '%s' may have been promoted since '%s' was demoted: use --force if it was not"
-                .formatted(follower.getName(), volume.getName()));
-      }
+    boolean handedOver =
+        catalogue.snapshots(volume.getVolume()).getSnapshotsList().stream()
+            .map(SnapshotRecord::getPair)
+            .anyMatch(pair -> pair.getDemoted() && pair.getTakenMs() >= record.getSinceMs());
+    if (handedOver && !force) {
+      return Replies.failure(
+          ErrorCode.NOT_PERMITTED,
+          "a mirror may have been promoted since '%s' was demoted: use --force if none was"
+              .formatted(volume.getName()));
     }
     become(State.WRITABLE);
     return Replies.OK;

@@ -29,7 +29,7 @@ public record Mirrors(KvReader state, long volume) {
       Replies.failure(
           ErrorCode.READ_ONLY,
           "the volume was mounted as a mirror, or while it was demoted:"
-              + " run 'lockstep mirror promote', and mount it again");
+              + " run 'lockstep mirror promote VOLUME', and mount it again");
 
   static final long MILLISECOND_NS = 1_000_000;
 

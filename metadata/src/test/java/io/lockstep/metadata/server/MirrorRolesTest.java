@@ -260,6 +260,9 @@ class MirrorRolesTest extends MirrorRig {
     round(writer, ok(ask(reader, 2, 1)).getSource().getPairs(1).getPair());
     ok(promote("copy", false, 0));
     assertThat(rows()).noneMatch(row -> row.getVolume().equals("copy"));
+    Request.Builder revoke = Request.newBuilder();
+    revoke.getRevokeIdentityBuilder().setName("site-b");
+    master.ok(revoke.build());
     expect(NOT_PERMITTED, "may have been promoted", promote("photos", false, 0));
     ok(promote("photos", true, 0));
     expect(STALE_HANDLE, "cut off", open(SERVER, "photos", open -> open.setFormerSession(mount)));

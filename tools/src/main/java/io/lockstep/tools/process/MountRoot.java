@@ -29,8 +29,8 @@ final class MountRoot {
     if (source.snapshot().isEmpty() && opened.getMirror()) {
       if (!source.directory().isEmpty()) {
         throw UserError.failed(
-            "volume \"%s\" is a mirror: mount all of it or a snapshot, or first run lockstep mirror promote",
-            source.volume());
+            "volume \"%s\" is a mirror: mount all of it or a snapshot, or first run lockstep mirror promote %s",
+            source.volume(), source.volume());
       }
       return VfsOptions.rootOfPairs(opened.getRoot());
     }
