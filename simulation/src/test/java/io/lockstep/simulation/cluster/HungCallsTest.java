@@ -41,13 +41,18 @@ class HungCallsTest {
   private static final long SECOND_NS = TimeUnit.SECONDS.toNanos(1);
   private static final long WRITE_BACK_NS = 10 * SECOND_NS;
 
-  /** Only the real process sends these, and no system call waits for them. */
+  /** Only the real process or a mirror sends these, and no system call waits for them. */
   private static final Set<BodyCase> NOT_SIMULATED =
       EnumSet.of(
           BodyCase.BODY_NOT_SET,
           BodyCase.RENEW_CERTIFICATE,
           BodyCase.GET_VOLUME,
           BodyCase.SURVEY_SPACE,
+          BodyCase.ADVANCE_MIRROR,
+          BodyCase.ASK_SOURCE,
+          BodyCase.LIST_CHANGES,
+          BodyCase.DIFF_OBJECTS,
+          BodyCase.DIGEST_OBJECT,
           BodyCase.DESCRIBE_CLIENT);
 
   private final Cluster cluster =

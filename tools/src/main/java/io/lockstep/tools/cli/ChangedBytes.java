@@ -68,7 +68,7 @@ final class ChangedBytes implements AutoCloseable {
             .setReadOnly(true)
             .setHost(MountRecord.hostName())
             .setPid((int) ProcessHandle.current().pid())
-            .setMountPoint("(lockstep snapshot diff)");
+            .setMountPoint("(snapshot diff)");
     SessionReply opened;
     try {
       opened = session.open(open.build(), /* waitNs= */ 0, List.of());
