@@ -175,7 +175,7 @@ public final class Followers {
                   .forEach(each -> Mirrors.maybeRetire(state, volume, each));
             });
     Mirrors.put(state, volume, with(record, follower));
-    return Replies.OK;
+    return MirrorSessions.endFormerReaders(state, session, Replies.OK);
   }
 
   /** Forgets followers. Their snapshots stay as ordinary ones, which the way back may need. */

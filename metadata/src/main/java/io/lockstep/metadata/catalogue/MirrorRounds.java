@@ -126,11 +126,14 @@ public final class MirrorRounds {
     return new Catalogue(mirrors.state()).session(cut.getSession());
   }
 
-  /** The snapshot is in the list, as CUT. */
-  static void onCut(KvTransaction state, long volume, SnapshotRecord snapshot) {
-    if (snapshot.getMirror().getPurpose() == MirrorCut.Purpose.TARGET) {
-      Followers.onCut(state, session(new Mirrors(state, volume), snapshot.getMirror()), snapshot);
+  /** The snapshot is in the list, as CUT. Returns the reply, with the sessions that have ended. */
+  static Reply onCut(KvTransaction state, long volume, SnapshotRecord snapshot, Reply reply) {
+    if (snapshot.getMirror().getPurpose() != MirrorCut.Purpose.TARGET) {
+      return reply;
     }
+    SessionRecord reader = session(new Mirrors(state, volume), snapshot.getMirror());
+    Followers.onCut(state, reader, snapshot);
+    return MirrorSessions.endFormerReaders(state, reader, reply);
   }
 
   /** The snapshot is in the list, as READY. */

@@ -106,18 +106,19 @@ final class MirrorSessions {
     return Replies.OK;
   }
 
-  /** A follower has one session, so that a replaced service cannot delete its successor's pairs. */
-  static Reply endFormerReaders(KvTransaction state, SessionRecord opened, Reply reply) {
-    return opened.getKind() != SessionKind.MIRROR_READER
-        ? reply
-        : end(
-            state,
-            each ->
-                each.getKind() == SessionKind.MIRROR_READER
-                    && each.getVolume() == opened.getVolume()
-                    && each.getClient().equals(opened.getClient())
-                    && each.getSession() < opened.getSession(),
-            reply);
+  /**
+   * Called when a reader changes something, so that a replaced service cannot delete its
+   * successor's pairs. A command that only looks disturbs no service.
+   */
+  static Reply endFormerReaders(KvTransaction state, SessionRecord reader, Reply reply) {
+    return end(
+        state,
+        each ->
+            each.getKind() == SessionKind.MIRROR_READER
+                && each.getVolume() == reader.getVolume()
+                && each.getClient().equals(reader.getClient())
+                && each.getSession() < reader.getSession(),
+        reply);
   }
 
   /** Ends the sessions of all services on a volume. Returns the reply with their ids. */

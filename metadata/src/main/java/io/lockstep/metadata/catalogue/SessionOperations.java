@@ -90,7 +90,7 @@ final class SessionOperations {
       session = Estates.onOpened(state, open, session);
       Catalogue.put(state, session);
     }
-    return MirrorSessions.endFormerReaders(state, session, reply(state, volume, session));
+    return reply(state, volume, session);
   }
 
   private static Reply reply(KvReader state, VolumeRecord volume, SessionRecord session) {

@@ -216,10 +216,9 @@ public final class SnapshotOperations {
     namespace.skipInodes(state, 1);
     Catalogue.put(
         state, cut.getVolume(), all.toBuilder().addSnapshots(snapshot).setLastSlot(slot).build());
-    if (cut.hasMirror()) {
-      MirrorRounds.onCut(state, cut.getVolume(), snapshot);
-    }
-    return reply(snapshot);
+    return cut.hasMirror()
+        ? MirrorRounds.onCut(state, cut.getVolume(), snapshot, reply(snapshot))
+        : reply(snapshot);
   }
 
   /** A slot is used again as late as possible: a mount may still know the former snapshot in it. */

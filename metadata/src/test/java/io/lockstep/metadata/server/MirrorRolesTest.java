@@ -368,7 +368,9 @@ class MirrorRolesTest extends MirrorRig {
     assertThat(pairs("photos")).as("a late report").containsExactly(1L, 3L);
     ok(ask(reader, 0, 3));
     assertThat(pairs("photos")).containsExactly(3L);
-    reader();
+    long successor = reader();
+    ok(ask(reader, 0, 3));
+    ok(ask(successor, 0, 3));
     expect(SESSION_ENDED, "", ask(reader, 4, 0));
 
     expect(NOT_PERMITTED, "'site-b'", delete("photos", snapshots("photos").get(0), false));
