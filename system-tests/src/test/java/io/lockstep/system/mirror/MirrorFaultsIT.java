@@ -25,8 +25,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Lets the failures of docs/mirror.md happen to two clusters. Each test has a volume of its own,
- * with one replica, so that the death of any daemon stops its site. The source allows a snapshot
- * at any time, because the tests cannot wait a minute for each.
+ * with one replica, so that the death of any daemon stops its site. The source allows a snapshot at
+ * any time, because the tests cannot wait a minute for each.
  */
 @Tag("soak")
 @Needs({ROOT, FUSE})
@@ -70,7 +70,8 @@ class MirrorFaultsIT {
   void makeSource() throws Exception {
     volume = "v" + ++volumes;
     at(a, "lockstep volume create $v --replicas 1 && lockstep mount $v ~/files");
-    a.types("cp -a /usr/share/common-licenses ~/files && ln ~/files/common-licenses/BSD ~/files/link");
+    a.types(
+        "cp -a /usr/share/common-licenses ~/files && ln ~/files/common-licenses/BSD ~/files/link");
   }
 
   @AfterEach
@@ -98,7 +99,9 @@ class MirrorFaultsIT {
   }
 
   private String token(Operator source, String client) throws Exception {
-    return at(source, "lockstep client add " + client + "-$v --mirror $v --min-interval 0s --output json")
+    return at(
+            source,
+            "lockstep client add " + client + "-$v --mirror $v --min-interval 0s --output json")
         .json()
         .path("token")
         .asText();
@@ -125,7 +128,10 @@ class MirrorFaultsIT {
 
   /** The bytes that the source has sent to other machines. */
   private static long sent() throws Exception {
-    return a.types("PATH=$PATH:/usr/sbin; ip -j -s link show eth0").json().at("/0/stats64/tx/bytes").asLong();
+    return a.types("PATH=$PATH:/usr/sbin; ip -j -s link show eth0")
+        .json()
+        .at("/0/stats64/tx/bytes")
+        .asLong();
   }
 
   private static void kill(int machine, String role) throws Exception {
@@ -135,7 +141,10 @@ class MirrorFaultsIT {
 
   /** Returns once a round has copied a part of a new large file. */
   private void beginLongRound(int mebibytes) throws Exception {
-    a.types("head -c " + mebibytes + "M /dev/urandom >~/files/large && mv ~/files/common-licenses ~/files/moved");
+    a.types(
+        "head -c "
+            + mebibytes
+            + "M /dev/urandom >~/files/large && mv ~/files/common-licenses ~/files/moved");
     long before = sent();
     at(b, "lockstep mirror follow $v --rate 1MiB/s; lockstep mirror sync $v &>/dev/null &");
     Await.until("the round copies", () -> sent() > before + 4 * MIB);
@@ -150,7 +159,10 @@ class MirrorFaultsIT {
     beginLongRound(160);
 
     for (int machine : List.of(MIRROR, SOURCE)) {
-      for (String role : machine == MIRROR ? List.of("mirror", "master", "storage") : List.of("master", "storage")) {
+      for (String role :
+          machine == MIRROR
+              ? List.of("mirror", "master", "storage")
+              : List.of("master", "storage")) {
         long before = sent();
         Await.until("a position is logged", () -> sent() > before + 14 * MIB);
         kill(machine, role);
@@ -220,7 +232,10 @@ class MirrorFaultsIT {
     b.finds("the mirror " + volume + " lags by", "10.77.0.1", "promote");
     a.finds("the mirror of " + volume + " at b-" + volume + " lags by", "", "link");
     for (Operator site : List.of(a, b)) {
-      Await.untilAsserted(() -> assertThat(site.types("lockstep events").out()).containsPattern("mirror-late.*" + volume));
+      Await.untilAsserted(
+          () ->
+              assertThat(site.types("lockstep events").out())
+                  .containsPattern("mirror-late.*" + volume));
       assertThat(site.types("curl -s --noproxy '*' 127.0.0.1:9400/metrics").out())
           .containsPattern("lockstep_mirror_lag_seconds\\{.*" + volume + ".*} [1-9]\\d")
           .containsPattern("lockstep_mirror_late\\{.*" + volume + ".*} 1");
@@ -228,7 +243,9 @@ class MirrorFaultsIT {
     refuses(b, "lockstep mirror promote $v", "cannot be asked", "--force");
     machines.mend();
     awaitEqual();
-    Await.until("no site is late", () -> !status(a).path("late").asBoolean() && !status(b).path("late").asBoolean());
+    Await.until(
+        "no site is late",
+        () -> !status(a).path("late").asBoolean() && !status(b).path("late").asBoolean());
   }
 
   @Test
@@ -237,7 +254,8 @@ class MirrorFaultsIT {
     awaitEqual();
     String whole = tree(b, "latest/");
 
-    b.types("fallocate -l $(($(df -B1 --output=avail ~/disk | tail -1) - 150000000)) ~/disk/filler");
+    b.types(
+        "fallocate -l $(($(df -B1 --output=avail ~/disk | tail -1) - 150000000)) ~/disk/filler");
     b.finds("the mirror " + volume + " lags by", "full", "");
     int copies = status(b).path("copies").asInt();
     a.types("head -c 200M /dev/zero | tr '\\0' x >~/files/large && sync ~/files/large");
@@ -283,7 +301,8 @@ class MirrorFaultsIT {
 
     a.types("rm -r ~/files/*");
     awaitEqual();
-    for (JsonNode snapshot : at(a, "lockstep snapshot list $v --output json").json().findValues("name")) {
+    for (JsonNode snapshot :
+        at(a, "lockstep snapshot list $v --output json").json().findValues("name")) {
       refuses(a, "lockstep snapshot delete $v " + snapshot.asText(), "--force");
       at(a, "lockstep snapshot delete $v --force " + snapshot.asText());
     }
@@ -320,10 +339,12 @@ class MirrorFaultsIT {
   void badTokensChangeNothing() throws Exception {
     String follow = "lockstep mirror follow $v --replicas 1 ";
     String good = token(a, "b");
-    JoinToken wrong = TokenText.parse(good).toBuilder().setSecret(ByteString.copyFrom(new byte[16])).build();
+    JoinToken wrong =
+        TokenText.parse(good).toBuilder().setSecret(ByteString.copyFrom(new byte[16])).build();
     String revoked = token(a, "gone");
     at(a, "lockstep client revoke gone-$v");
-    String plain = at(a, "lockstep client add plain-$v --output json").json().path("token").asText();
+    String plain =
+        at(a, "lockstep client add plain-$v --output json").json().path("token").asText();
 
     refuses(b, follow + good.substring(0, 40), "copy the whole line");
     refuses(b, follow + TokenText.of(wrong), "nothing was changed", "does not know");
@@ -333,7 +354,9 @@ class MirrorFaultsIT {
     refuses(a, follow + good, "second site");
     refuses(b, "lockstep volume info $v", "no volume");
 
-    at(b, "lockstep volume create $v --replicas 1 && lockstep mount $v ~/files && echo mine >~/files/note");
+    at(
+        b,
+        "lockstep volume create $v --replicas 1 && lockstep mount $v ~/files && echo mine >~/files/note");
     b.types("lockstep umount ~/files");
     refuses(b, follow + good, "has files", "--replace");
     at(b, follow + good + " --replace");

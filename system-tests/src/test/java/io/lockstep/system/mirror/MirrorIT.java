@@ -32,7 +32,8 @@ class MirrorIT {
             .toList();
     StringBuilder script = new StringBuilder("set -o pipefail; cd " + Shell.quote(top) + "\n");
     for (String line : drill) {
-      script.append("echo \"$SECONDS s \"" + Shell.quote("$ " + line) + "\n{ " + line + "\n} 2>&1 || exit\n");
+      script.append(
+          "echo \"$SECONDS s \"" + Shell.quote("$ " + line) + "\n{ " + line + "\n} 2>&1 || exit\n");
       if (line.contains("ls ~/drill/at-b/latest/")) {
         script.append(
             """

@@ -24,8 +24,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Starts the daemon of an added disk, or the mirror service, and ends the daemon of a removed disk. If systemd runs the other
- * daemons here, it runs that one, too. Confined to its caller.
+ * Starts the daemon of an added disk, or the mirror service, and ends the daemon of a removed disk.
+ * If systemd runs the other daemons here, it runs that one, too. Confined to its caller.
  */
 public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
   private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);

@@ -447,8 +447,8 @@ public final class Machine {
   }
 
   /**
-   * Makes the calling process one of the daemons of this machine, so that other
-   * commands find it. Returns the options that it must run with.
+   * Makes the calling process one of the daemons of this machine, so that other commands find it.
+   * Returns the options that it must run with.
    */
   public List<String> adopt(String role) throws IOException, UserError {
     MachineFile self = MachineFile.read(directory.machineFile());

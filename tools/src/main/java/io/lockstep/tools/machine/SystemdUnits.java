@@ -51,7 +51,8 @@ public record SystemdUnits(LocalCluster cluster, Consumer<String> progress) {
     }
     ClusterDirectory directory = cluster.directory();
     // These two units do nothing until this machine has a master, or the mirror service.
-    List<String> units = new ArrayList<>(List.of("lockstep-master", ofRole(ClusterDirectory.MIRROR)));
+    List<String> units =
+        new ArrayList<>(List.of("lockstep-master", ofRole(ClusterDirectory.MIRROR)));
     directory.storages().forEach(role -> units.add(ofStorage(role)));
     installUnits();
     keepDirectory(DEFAULTS, directory.top());

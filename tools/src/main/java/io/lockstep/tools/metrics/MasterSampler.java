@@ -134,7 +134,8 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
     } else if (row.getRecord().getState() == MirrorRecord.State.DEMOTED) {
       return;
     } else {
-      sample.put(Metric.MIRROR_DIFFERS, labels, !row.getRecord().getCheck().getDifference().isEmpty());
+      sample.put(
+          Metric.MIRROR_DIFFERS, labels, !row.getRecord().getCheck().getDifference().isEmpty());
     }
     sample.put(Metric.MIRROR_LAG_SECONDS, labels, row.getLagMs() / 1000);
     sample.put(Metric.MIRROR_LATE, labels, row.getLate());

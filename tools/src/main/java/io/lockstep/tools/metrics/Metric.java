@@ -46,7 +46,8 @@ enum Metric {
       Type.GAUGE,
       "The age of a mirror's newest copy, or the time without one. At the source, the label follower names the mirror."),
   MIRROR_LATE(Type.GAUGE, "1 if a mirror lags by more than three intervals, else 0."),
-  MIRROR_DIFFERS(Type.GAUGE, "1 if a check has found that a mirror differs from its source, else 0."),
+  MIRROR_DIFFERS(
+      Type.GAUGE, "1 if a check has found that a mirror differs from its source, else 0."),
   REPLICAS(Type.GAUGE, "The replicas that the set should have."),
   REPLICAS_IN_STEP(
       Type.GAUGE, "The replicas of the set that are in step and whose daemon is heard.");

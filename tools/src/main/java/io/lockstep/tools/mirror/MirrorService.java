@@ -77,7 +77,9 @@ public final class MirrorService implements AutoCloseable {
         watch();
       } while (pause());
       List<VolumeService> running =
-          volumes.values().stream().flatMap(each -> Optional.ofNullable(each.running).stream()).toList();
+          volumes.values().stream()
+              .flatMap(each -> Optional.ofNullable(each.running).stream())
+              .toList();
       running.forEach(VolumeService::stop);
       for (VolumeService each : running) {
         each.awaitEnd(STOP_NS);
@@ -110,12 +112,15 @@ public final class MirrorService implements AutoCloseable {
   private void look(Mirrors mirrors) throws Outcome {
     Map<Long, MirrorRow> following = new HashMap<>();
     for (MirrorRow row : mirrors.list()) {
-      if (row.getFollower().isEmpty() && row.getRecord().getState() == MirrorRecord.State.FOLLOWING) {
+      if (row.getFollower().isEmpty()
+          && row.getRecord().getState() == MirrorRecord.State.FOLLOWING) {
         following.put(row.getVolumeId(), row);
       }
     }
     // The masters have ended the sessions of these.
-    volumes.entrySet().removeIf(each -> !following.containsKey(each.getKey()) && tryEnd(each.getValue()));
+    volumes
+        .entrySet()
+        .removeIf(each -> !following.containsKey(each.getKey()) && tryEnd(each.getValue()));
     for (MirrorRow row : following.values()) {
       Tries tries = volumes.computeIfAbsent(row.getVolumeId(), id -> new Tries());
       try {
@@ -153,7 +158,11 @@ public final class MirrorService implements AutoCloseable {
       Optional<Source> source = mirrors.source(row.getVolume());
       if (source.isPresent()) {
         if (tries.complaint.isEmpty()) {
-          LOG.info("{} follows {} at {}", row.getVolume(), source.get().volume(), source.get().masters());
+          LOG.info(
+              "{} follows {} at {}",
+              row.getVolume(),
+              source.get().volume(),
+              source.get().masters());
         }
         tries.startedNs = nowNs;
         tries.running = new VolumeService(row.getVolume(), source.get(), cluster.find(), onBug);
@@ -178,20 +187,29 @@ public final class MirrorService implements AutoCloseable {
       return;
     }
     ChangeMirror.Renew.Builder renew =
-        ChangeMirror.Renew.newBuilder().setFormerCertificate(stored.get().stored().getCertificate());
+        ChangeMirror.Renew.newBuilder()
+            .setFormerCertificate(stored.get().stored().getCertificate());
     if (moved) {
       // An operator may just have named others.
       renew.addAllSourceMasters(
-          Stream.concat(heard.stream(), stored.get().masters().stream()).distinct().limit(2 * ADDRESSES_MAX).toList());
+          Stream.concat(heard.stream(), stored.get().masters().stream())
+              .distinct()
+              .limit(2 * ADDRESSES_MAX)
+              .toList());
       mirrors.change(row.getVolume(), ChangeMirror.newBuilder().setRenew(renew));
       return;
     }
     tries.renewalNs = System.nanoTime() + RENEWAL_NS;
     if (stored.get().needsRenewal(Instant.now())) {
       Source renewed = stored.get().renewed();
-      mirrors.change(row.getVolume(), ChangeMirror.newBuilder().setRenew(renew.setCredentials(renewed.stored())));
+      mirrors.change(
+          row.getVolume(),
+          ChangeMirror.newBuilder().setRenew(renew.setCredentials(renewed.stored())));
       running.onRenewed(renewed);
-      LOG.info("the certificate for the source of {} is renewed, until {}", row.getVolume(), renewed.key().validity().until());
+      LOG.info(
+          "the certificate for the source of {} is renewed, until {}",
+          row.getVolume(),
+          renewed.key().validity().until());
     }
   }
 

@@ -56,7 +56,11 @@ public final class VersionGaps {
     }
     for (SessionRow row : status.getSessionsList()) {
       if (row.getKind() == SessionKind.MIRROR_WRITER) {
-        all.add(new Running("the mirror service on " + row.getHost(), Build.parse(row.getVersion()).version(), RESTART));
+        all.add(
+            new Running(
+                "the mirror service on " + row.getHost(),
+                Build.parse(row.getVersion()).version(),
+                RESTART));
       }
       if (MirrorViews.isOfService(row)) {
         // The source's version need not be that of its mirror.

@@ -61,9 +61,7 @@ record MirrorEnrolment(JoinToken token) {
     try (AdminConnection connection = AdminConnection.ofGuest(masters, guest)) {
       Request request = Request.newBuilder().setEnrol(enrol).build();
       return new Source(
-          masters,
-          token.getMirrorOf(),
-          key.with(connection.ask(request, ASK_NS).getCertificate()));
+          masters, token.getMirrorOf(), key.with(connection.ask(request, ASK_NS).getCertificate()));
     } catch (Outcome e) {
       if (!repeated && e.code().advice() != ErrorCode.Advice.RETRY) {
         end();

@@ -128,7 +128,8 @@ final class MirrorFollowCommand implements Callable<Integer> {
     try (AdminConnection connection = cluster.connect(address)) {
       connection.requireLevel(FeatureLevel.SIXTH, "a mirror");
       MirroredVolume mirror =
-          new MirroredVolume(new Mirrors(connection), volume.text(), Terminal.progress(output.err()));
+          new MirroredVolume(
+              new Mirrors(connection), volume.text(), Terminal.progress(output.err()));
       MirrorRecord before = mirror.awaitSwitch().getRecord();
       boolean follows = before.getState() == State.FOLLOWING || before.getState() == State.PAUSED;
       MirrorSettings settings = follows ? withOptions(before.getSettings().toBuilder()) : typed;
@@ -149,7 +150,14 @@ final class MirrorFollowCommand implements Callable<Integer> {
       }
       String saved = row.getRecord().getSavedAs();
       if (!saved.isEmpty() && !saved.equals(before.getSavedAs())) {
-        output.err().println("the former files of " + volume.text() + " are in its snapshot " + saved + ", which stays until you delete it");
+        output
+            .err()
+            .println(
+                "the former files of "
+                    + volume.text()
+                    + " are in its snapshot "
+                    + saved
+                    + ", which stays until you delete it");
       }
       startService(address);
       if (Terminal.isStderr() && !row.hasNewest()) {
@@ -169,10 +177,14 @@ final class MirrorFollowCommand implements Callable<Integer> {
     }
     if (rate != null) {
       settings.setBytesPerSecond(
-          rate.equalsIgnoreCase("unlimited") ? 0 : Quantity.bytes("16KiB", "1TiB").parse("--rate", rate));
+          rate.equalsIgnoreCase("unlimited")
+              ? 0
+              : Quantity.bytes("16KiB", "1TiB").parse("--rate", rate));
     }
     if (sourceMasters != null) {
-      settings.clearSourceMasters().addAllSourceMasters(ClusterAddress.addresses("--source-masters", sourceMasters));
+      settings
+          .clearSourceMasters()
+          .addAllSourceMasters(ClusterAddress.addresses("--source-masters", sourceMasters));
     }
     return settings.build();
   }
@@ -183,12 +195,14 @@ final class MirrorFollowCommand implements Callable<Integer> {
     ChangeMirror.Follow.Builder follow = ChangeMirror.Follow.newBuilder().setSettings(settings);
     if (hasOwnWork) {
       Source stored = mirror.mirrors().source(mirror.name()).orElseThrow(mirror::noMirror);
-      follow.addAllSourcePairs(pairs(ask(new Source(settings.getSourceMastersList(), stored.volume(), stored.key()))));
+      follow.addAllSourcePairs(
+          pairs(ask(new Source(settings.getSourceMastersList(), stored.volume(), stored.key()))));
     }
     mirror.change(ChangeMirror.newBuilder().setFollow(follow));
   }
 
-  private void enrol(MirroredVolume mirror, MirrorEnrolment enrolment, MirrorSettings options, boolean follows)
+  private void enrol(
+      MirroredVolume mirror, MirrorEnrolment enrolment, MirrorSettings options, boolean follows)
       throws UserError, Outcome, IOException {
     JoinToken token = enrolment.token();
     AdminConnection connection = mirror.mirrors().connection();
@@ -202,18 +216,28 @@ final class MirrorFollowCommand implements Callable<Integer> {
             .findFirst();
     ChangeMirror.Follow.Builder follow = ChangeMirror.Follow.newBuilder();
     if (existing.isPresent()) {
-      mirror.change(ChangeMirror.newBuilder().setDryRun(true).setFollow(follow.setSettings(settings)));
+      mirror.change(
+          ChangeMirror.newBuilder().setDryRun(true).setFollow(follow.setSettings(settings)));
     }
     Source source;
     try {
       source = enrolment.enrol(settings.getSourceMastersList());
     } catch (Outcome e) {
-      throw refusal(e, follows ? "; if " + volume.text() + " follows this source already, leave the token out" : "");
+      throw refusal(
+          e,
+          follows
+              ? "; if " + volume.text() + " follows this source already, leave the token out"
+              : "");
     }
     Source.Answer answer = ask(source);
-    settings.setSourceCluster(answer.session().getCluster()).setSourceVolume(answer.session().getVolume());
+    settings
+        .setSourceCluster(answer.session().getCluster())
+        .setSourceVolume(answer.session().getVolume());
     follow.setSettings(settings).setCredentials(source.stored()).addAllSourcePairs(pairs(answer));
-    boolean sameSource = follows && options.getSourceCluster() == settings.getSourceCluster() && options.getSourceVolume() == settings.getSourceVolume();
+    boolean sameSource =
+        follows
+            && options.getSourceCluster() == settings.getSourceCluster()
+            && options.getSourceVolume() == settings.getSourceVolume();
     if (existing.isEmpty()) {
       create(connection, answer.session().getAcls());
     } else if (!replace && !sameSource && existing.get().getChargedFiles() > 0) {
@@ -234,7 +258,8 @@ final class MirrorFollowCommand implements Callable<Integer> {
   /** The source's words may advise commands, which are for the source. */
   private static UserError refusal(Outcome e, String more) {
     return e.code().advice() == ErrorCode.Advice.RETRY
-        ? UserError.failed("nothing was changed, because the source does not answer: %s", e.getMessage())
+        ? UserError.failed(
+            "nothing was changed, because the source does not answer: %s", e.getMessage())
         : UserError.failed("nothing was changed; on the source, %s%s", e.getMessage(), more);
   }
 
@@ -264,13 +289,18 @@ final class MirrorFollowCommand implements Callable<Integer> {
     connection.ask(Request.newBuilder().setCreateVolume(create).build(), CREATE_NS);
   }
 
-  private void startService(ClusterAddress address) throws UserError, IOException, InterruptedException {
+  private void startService(ClusterAddress address)
+      throws UserError, IOException, InterruptedException {
     Optional<ClusterDirectory> local = cluster.local(address);
     if (local.isEmpty()) {
-      output.err().println("this machine has no directory of the cluster, so keep the service running yourself: lockstep mirror run");
+      output
+          .err()
+          .println(
+              "this machine has no directory of the cluster, so keep the service running yourself: lockstep mirror run");
       return;
     }
-    LocalCluster processes = new LocalCluster(local.get(), LocalCluster.launcher(), false, Map.of());
+    LocalCluster processes =
+        new LocalCluster(local.get(), LocalCluster.launcher(), false, Map.of());
     new DiskDaemons(processes, Terminal.progress(output.err())).addMirrorService();
   }
 }

@@ -76,7 +76,8 @@ final class MirrorPromoteCommand implements Callable<Integer> {
       throw UserError.misuse("--at contradicts --as-is; leave one of them out");
     }
     if (!force && (at != null || asIs)) {
-      throw UserError.misuse("%s leaves changes of the source behind, so it needs --force", asIs ? "--as-is" : "--at");
+      throw UserError.misuse(
+          "%s leaves changes of the source behind, so it needs --force", asIs ? "--as-is" : "--at");
     }
     try (AdminConnection connection = cluster.connectToDestroy()) {
       MirroredVolume mirror =
@@ -94,11 +95,17 @@ final class MirrorPromoteCommand implements Callable<Integer> {
       MirrorRow row = mirror.awaitSwitch();
       if (row.getRecord().getState() != State.WRITABLE) {
         throw UserError.failed(
-            "%s was not promoted: %s; mend that, and repeat this command", mirror.name(), row.getCause());
+            "%s was not promoted: %s; mend that, and repeat this command",
+            mirror.name(), row.getCause());
       }
-      MirrorViews.report(output, mirror.name(), row, "volume " + mirror.name() + " takes writes" + how);
+      MirrorViews.report(
+          output, mirror.name(), row, "volume " + mirror.name() + " takes writes" + how);
       if (before != State.WRITABLE && before != State.DEMOTED) {
-        output.err().println("mount it again to write; to let the other site follow this one: lockstep client add NAME --mirror " + mirror.name());
+        output
+            .err()
+            .println(
+                "mount it again to write; to let the other site follow this one: lockstep client add NAME --mirror "
+                    + mirror.name());
       }
       return 0;
     }
@@ -130,7 +137,8 @@ final class MirrorPromoteCommand implements Callable<Integer> {
     for (int tries = 1; ; tries++) {
       mirror.await(row -> !row.getRecord().hasRound());
       try {
-        mirror.change(ChangeMirror.newBuilder().setPromote(ChangeMirror.Promote.getDefaultInstance()));
+        mirror.change(
+            ChangeMirror.newBuilder().setPromote(ChangeMirror.Promote.getDefaultInstance()));
         return ", and has all changes of its source";
       } catch (Outcome e) {
         if (tries == TRIES_MAX || e.code() != ErrorCode.BUSY) {
@@ -141,7 +149,8 @@ final class MirrorPromoteCommand implements Callable<Integer> {
   }
 
   private String promoteByForce(MirroredVolume mirror, State state) throws UserError, Outcome {
-    ChangeMirror.Promote.Builder promote = ChangeMirror.Promote.newBuilder().setForce(true).setAsIs(asIs);
+    ChangeMirror.Promote.Builder promote =
+        ChangeMirror.Promote.newBuilder().setForce(true).setAsIs(asIs);
     MirrorRow row = mirror.row();
     if (at != null) {
       promote.setAtMs(takenMs(mirror));
@@ -152,7 +161,8 @@ final class MirrorPromoteCommand implements Callable<Integer> {
     }
     return asIs || !row.hasNewest()
         ? ", with its files as they are"
-        : ", and is as its source was at " + Words.time(at == null ? row.getNewest().getPair().getTakenMs() : promote.getAtMs());
+        : ", and is as its source was at "
+            + Words.time(at == null ? row.getNewest().getPair().getTakenMs() : promote.getAtMs());
   }
 
   /** When the source has made the copy that {@code --at} means. */
@@ -160,7 +170,8 @@ final class MirrorPromoteCommand implements Callable<Integer> {
     List<SnapshotRow> copies =
         new VolumeSnapshots(mirror.mirrors().connection(), volume.name())
             .list().getSnapshotsList().stream()
-                .filter(row -> row.getState().equals("READY") && row.getPair().getCommittedMs() != 0)
+                .filter(
+                    row -> row.getState().equals("READY") && row.getPair().getCommittedMs() != 0)
                 .toList();
     Optional<SnapshotRow> named = copies.stream().filter(row -> row.getName().equals(at)).findAny();
     if (named.isPresent()) {

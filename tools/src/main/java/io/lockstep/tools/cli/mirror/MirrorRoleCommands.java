@@ -39,7 +39,8 @@ final class MirrorRoleCommands {
           throw mirror.noMirror();
         }
         mirror.change(ChangeMirror.newBuilder().setPause(ChangeMirror.Pause.getDefaultInstance()));
-        MirrorViews.report(output, mirror.name(), mirror.row(), "the mirror " + mirror.name() + " is paused");
+        MirrorViews.report(
+            output, mirror.name(), mirror.row(), "the mirror " + mirror.name() + " is paused");
         output.err().println("to resume it: lockstep mirror follow " + mirror.name());
         return 0;
       }
@@ -71,8 +72,10 @@ final class MirrorRoleCommands {
               "no mirror follows volume %s, so nothing was changed (lockstep mirror status shows what there is)",
               name);
         }
-        source.change(ChangeMirror.newBuilder().setDemote(ChangeMirror.Demote.getDefaultInstance()));
-        MirrorViews.report(output, name, source.row(), "volume " + name + " is demoted, and takes no writes");
+        source.change(
+            ChangeMirror.newBuilder().setDemote(ChangeMirror.Demote.getDefaultInstance()));
+        MirrorViews.report(
+            output, name, source.row(), "volume " + name + " is demoted, and takes no writes");
         output.err().println("next: on a server of the mirror: lockstep mirror promote " + name);
         output.err().println("to undo this instead: lockstep mirror promote " + name + " --force");
         return 0;

@@ -39,7 +39,8 @@ public final class MirrorRunCommand implements Callable<Integer> {
             local.isEmpty()
                 ? first
                 : ClusterAddress.find(
-                    new ClusterAddress.Hints(null, local.get().top(), first.secretFile()), Map.of());
+                    new ClusterAddress.Hints(null, local.get().top(), first.secretFile()),
+                    Map.of());
     Lifetime.run(
         process.stopWithStdin(),
         lifetime -> MirrorProcess.start(own, process.readyFile(), process.logFile(), lifetime));

@@ -90,7 +90,8 @@ record MirroredVolume(Mirrors mirrors, String name, Consumer<String> progress) {
       }
       if (tries == TRIES_MAX) {
         throw UserError.failed(
-            "the mirror %s has failed: %s; its service tries again by itself", name, done.getFailure());
+            "the mirror %s has failed: %s; its service tries again by itself",
+            name, done.getFailure());
       }
     }
   }

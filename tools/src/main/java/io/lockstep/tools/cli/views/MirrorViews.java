@@ -97,7 +97,8 @@ public final class MirrorViews {
 
   /** Whether the session is that of a mirror service, of either site, and not that of a mount. */
   public static boolean isOfService(SessionRow session) {
-    return session.getKind() == SessionKind.MIRROR_WRITER || session.getKind() == SessionKind.MIRROR_READER;
+    return session.getKind() == SessionKind.MIRROR_WRITER
+        || session.getKind() == SessionKind.MIRROR_READER;
   }
 
   /** The mirrors and demoted volumes of this cluster. */
@@ -106,7 +107,13 @@ public final class MirrorViews {
     for (MirrorRow row : rows) {
       if (row.getFollower().isEmpty() && row.getRecord().getState() != State.DEMOTED) {
         long checkedMs = row.getRecord().getCheck().getEndedMs();
-        table.row(row.getVolume(), copyOf(row), Phrases.duration(row.getLagMs()), every(row), checkedMs == 0 ? "never" : Words.time(checkedMs), activity(row));
+        table.row(
+            row.getVolume(),
+            copyOf(row),
+            Phrases.duration(row.getLagMs()),
+            every(row),
+            checkedMs == 0 ? "never" : Words.time(checkedMs),
+            activity(row));
       } else if (row.getFollower().isEmpty()) {
         table.row(row.getVolume(), "-", "-", "-", "-", activity(row));
       }
@@ -119,7 +126,13 @@ public final class MirrorViews {
     Table table = new Table("VOLUME", "FOLLOWED BY", "COPY OF", "LAG", "EVERY", "NOW");
     for (MirrorRow row : rows) {
       if (!row.getFollower().isEmpty()) {
-        table.row(row.getVolume(), row.getFollower(), copyOf(row), Phrases.duration(row.getLagMs()), every(row), activity(row));
+        table.row(
+            row.getVolume(),
+            row.getFollower(),
+            copyOf(row),
+            Phrases.duration(row.getLagMs()),
+            every(row),
+            activity(row));
       }
     }
     return table;
@@ -141,7 +154,9 @@ public final class MirrorViews {
       return state.name().toLowerCase(Locale.ROOT);
     }
     MirrorReport report = row.getRecord().getReport();
-    if (!report.getError().isEmpty() || row.getService().isEmpty() || report.getActivity().isEmpty()) {
+    if (!report.getError().isEmpty()
+        || row.getService().isEmpty()
+        || report.getActivity().isEmpty()) {
       return row.getCause().isEmpty() ? "waiting" : row.getCause();
     }
     return report.getActivity()
@@ -152,7 +167,9 @@ public final class MirrorViews {
                 + (report.getTotalFiles() == 0 ? "" : " of " + report.getTotalFiles())
                 + " files, "
                 + Words.bytes(report.getDoneBytes())
-                + (report.getTotalBytes() == 0 ? "" : " of " + Words.bytes(report.getTotalBytes())));
+                + (report.getTotalBytes() == 0
+                    ? ""
+                    : " of " + Words.bytes(report.getTotalBytes())));
   }
 
   /**
@@ -165,7 +182,8 @@ public final class MirrorViews {
         found.add(
             new Finding(
                 about(row),
-                (row.hasNewest() ? "lags by " : "has no copy after ") + Phrases.duration(row.getLagMs()),
+                (row.hasNewest() ? "lags by " : "has no copy after ")
+                    + Phrases.duration(row.getLagMs()),
                 row.getCause(),
                 next(row, cluster)));
       }
@@ -210,6 +228,9 @@ public final class MirrorViews {
     }
     return row.getService().isEmpty()
         ? "to start the service on this server: lockstep mirror follow " + name + cluster
-        : "wait, or allow more: lockstep mirror follow " + name + " --every TIME --rate RATE" + cluster;
+        : "wait, or allow more: lockstep mirror follow "
+            + name
+            + " --every TIME --rate RATE"
+            + cluster;
   }
 }
