@@ -78,7 +78,10 @@ class ReadsAtOnceTest {
   @Test
   void readsOfABadSectorDoNotTryItSideBySide() {
     readABadSector();
-    Patch.of(OBJECT_READ, "if (agent.fetches().tryFollow(", "if (false && agent.fetches().tryFollow(")
+    Patch.of(
+            OBJECT_READ,
+            "if (agent.fetches().tryFollow(",
+            "if (false && agent.fetches().tryFollow(")
         .assertCaughtBy(ReadsAtOnceTest::readABadSector);
     Patch.of("io.lockstep.storage.store.ObjectBacking", "&& !badBlocks.areNear(bytes)", "")
         .assertCaughtBy(ReadsAtOnceTest::readABadSector);

@@ -165,7 +165,8 @@ final class LockCommand extends CommandGroup {
     @Override
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connect()) {
-        ListView view = list(connection, volume.find(connection), wide.isGiven() || output.isJson());
+        ListView view =
+            list(connection, volume.find(connection), wide.isGiven() || output.isJson());
         output.print(view, tables(view, wide));
       }
       return 0;
