@@ -24,6 +24,7 @@ import io.lockstep.simulation.invariants.InvariantWatch;
 import io.lockstep.simulation.invariants.MoveWatch;
 import io.lockstep.simulation.invariants.ReplicaCheck;
 import io.lockstep.simulation.large.LargeFiles;
+import io.lockstep.simulation.mirror.MirrorDrill;
 import io.lockstep.simulation.outage.OutageRounds;
 import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
@@ -171,6 +172,7 @@ final class Assembly {
         () -> drills.part(mayRestore ? Drill.UNDELETE_AND_RESTORE : Drill.UNDELETE));
     addIf(has(Feature.RESTORE), () -> drills.part(Drill.RESTORE));
     addIf(has(Feature.ROT), () -> drills.part(Drill.REDUCE));
+    addIf(has(Workload.MIRRORS), () -> new MirrorDrill(run, faults));
     addIf(has(Workload.OLD_LOGS), () -> drills.part(Drill.OLD_LOGS));
     addIf(
         has(Workload.RESTORES),

@@ -37,6 +37,7 @@ import static io.lockstep.simulation.Workload.BURSTS;
 import static io.lockstep.simulation.Workload.DESCRIPTORS;
 import static io.lockstep.simulation.Workload.IMAGES;
 import static io.lockstep.simulation.Workload.LARGE_FILES;
+import static io.lockstep.simulation.Workload.MIRRORS;
 import static io.lockstep.simulation.Workload.OLD_LOGS;
 import static io.lockstep.simulation.Workload.OUTAGES;
 import static io.lockstep.simulation.Workload.RESTORES;
@@ -72,7 +73,7 @@ final class Exclusions {
   private static final Set<Enum<?>> STRICT =
       Set.of(HEALTHY, ONLY_ORDERLY_STOPS, OUTAGES, LARGE_FILES, SICK_MACHINE);
 
-  private static final Set<Workload> DRILLED = Set.of(RESTORES, OLD_LOGS);
+  private static final Set<Workload> DRILLED = Set.of(RESTORES, OLD_LOGS, MIRRORS);
 
   private static final List<Row> TABLE =
       List.of(

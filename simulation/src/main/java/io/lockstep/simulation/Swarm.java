@@ -147,7 +147,7 @@ final class Swarm {
     List<Integer> counts =
         switch (workload) {
           case LARGE_FILES, RESTORES -> List.of(1, 1, 2, 2, 3);
-          case OUTAGES, OLD_LOGS -> List.of(1, 2, 3);
+          case OUTAGES, OLD_LOGS, MIRRORS -> List.of(1, 2, 3);
           case AGED_FILE -> List.of(3, 3, 3, 4);
           case SICK_MACHINE -> List.of(3);
           default -> List.of(1, 2, 2, 3, 3, 3, 3, 3, 4, 5);
@@ -171,7 +171,7 @@ final class Swarm {
   private int operations() {
     return switch (workload) {
       // These start their own programs.
-      case LARGE_FILES, OUTAGES, RESTORES, OLD_LOGS, SICK_MACHINE -> 0;
+      case LARGE_FILES, OUTAGES, RESTORES, OLD_LOGS, SICK_MACHINE, MIRRORS -> 0;
       case SHARED_FILES -> chance.between("operations", 30, 300);
       case WATCHED_FILES -> chance.between("operations", 50, 150);
       default -> chance.between("operations", 30, 120);
@@ -184,7 +184,7 @@ final class Swarm {
       return 1;
     }
     return switch (workload) {
-      case OUTAGES, RESTORES, OLD_LOGS, SICK_MACHINE -> 1;
+      case OUTAGES, RESTORES, OLD_LOGS, SICK_MACHINE, MIRRORS -> 1;
       case LARGE_FILES -> 6;
       case WATCHED_FILES -> stormy ? 2 : 1;
       default ->

@@ -31,7 +31,9 @@ enum Workload {
   /** One machine has a slow disk or a bad link, and the others must go on (P8). */
   SICK_MACHINE(0),
   /** Programs share, inherit and reopen descriptors, and must hear of each lost write (P45). */
-  DESCRIPTORS(0);
+  DESCRIPTORS(0),
+  /** One volume follows another while that changes, and the two switch roles (P51). */
+  MIRRORS(0);
 
   /** Its share of the seeds of a hunt, in relation to the others. */
   private final int weight;
@@ -47,6 +49,9 @@ enum Workload {
     }
     if (chance.oneIn("descriptors", 12)) {
       return DESCRIPTORS;
+    }
+    if (chance.oneIn("mirrors", 40)) {
+      return MIRRORS;
     }
     return chance.pick(
         "workload",

@@ -127,6 +127,16 @@ public final class Cluster implements AutoCloseable {
     return mounts;
   }
 
+  /** Internal. A further mount, which is not among {@link #mounts}, and is not running yet. */
+  public MountNode newMount(String name) {
+    return new MountNode(newHost(name), network, fibers, chance.stream(name), variants, masters);
+  }
+
+  /** Internal. A mirror's service, which is not running yet. */
+  public MirrorNode newMirrorService(String name) {
+    return new MirrorNode(newHost(name), network, fibers, chance.stream(name), variants, masters);
+  }
+
   /** The size of tiny segments; 0 = files stay in one piece. */
   public long segmentBytes() {
     return variants.segmentBytes();

@@ -1,0 +1,110 @@
+package io.lockstep.simulation.cluster;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.client.MasterSession;
+import io.lockstep.fs.client.MountRules;
+import io.lockstep.fs.vfs.Threads;
+import io.lockstep.mirror.MirrorWorker;
+import io.lockstep.simulation.world.Fibers;
+import io.lockstep.simulation.world.SimHost;
+import io.lockstep.simulation.world.SimLanes;
+import io.lockstep.simulation.world.SimNetwork;
+import io.lockstep.wire.identity.Role;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+
+/**
+ * The process of a mirror's service, which can crash and start again: one production {@link
+ * MirrorWorker} after another. Internal. Confined to the thread of the simulation and the fibers of
+ * its host.
+ */
+public final class MirrorNode {
+  private static final long PAUSE_NS = 500_000_000;
+
+  private final SimHost host;
+  private final SimNetwork network;
+  private final Fibers fibers;
+  private final Random random;
+  private final Variants variants;
+  private final MasterNodes masters;
+  private final List<String> failures = new ArrayList<>();
+
+  MirrorNode(
+      SimHost host,
+      SimNetwork network,
+      Fibers fibers,
+      Random random,
+      Variants variants,
+      MasterNodes masters) {
+    this.host = host;
+    this.network = network;
+    this.fibers = fibers;
+    this.random = random;
+    this.variants = variants;
+    this.masters = masters;
+    host.crash();
+  }
+
+  public SimHost host() {
+    return host;
+  }
+
+  /** Why workers have ended, unless another one had the volume. */
+  public List<String> failures() {
+    return failures;
+  }
+
+  public void start(String volume, String source, long checkpointNs) {
+    host.restart();
+    host.onCrash(
+        () -> {
+          fibers.kill(host);
+          host.cancelEvents();
+        });
+    MirrorWorker.Options options =
+        new MirrorWorker.Options(
+            volume,
+            source,
+            host.name(),
+            host.life(),
+            variants.timing.mounts(),
+            new MountRules() {},
+            random,
+            checkpointNs);
+    fibers.start(host, "mirror", () -> serve(options));
+  }
+
+  private void serve(MirrorWorker.Options options) {
+    Threads threads =
+        Threads.of(host, fibers::await, (name, loop) -> fibers.start(host, name, loop));
+    while (true) {
+      try {
+        new MirrorWorker(connect(threads), connect(threads), threads, options).run();
+      } catch (Outcome e) {
+        if (e.code() != ErrorCode.RESOURCE_BUSY) {
+          failures.add(e.code() + " " + e.getMessage());
+          host.time().note(host.name(), "has failed: " + e.code() + " " + e.getMessage());
+        }
+      }
+      fibers.sleep(PAUSE_NS);
+    }
+  }
+
+  private MasterSession connect(Threads threads) {
+    MasterSession[] session = {null};
+    SimNetwork.Who who =
+        new SimNetwork.Who(
+            host,
+            Role.CLIENT,
+            () -> session[0] == null ? 0 : session[0].session(),
+            null,
+            0,
+            (from, push) -> session[0].onPush(push));
+    SimLanes peers = new SimLanes(network.peers(who));
+    session[0] =
+        new MasterSession(masters.addresses(), peers, host.newAgent("mirror"), threads, random);
+    return session[0];
+  }
+}
