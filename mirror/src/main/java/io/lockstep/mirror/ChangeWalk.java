@@ -134,11 +134,12 @@ final class ChangeWalk {
     level.row = level.rows.remove();
     long offset = 0;
     if (resumed != null) {
-      // A check may go on in a later snapshot, where another row comes next.
-      boolean same = resumed.getLevels(levels.size() - 1).getName().equals(level.row.getName());
+      boolean same = resumed.getLevels(levels.size() - 1).getName().equals(key(level.row));
       boolean innermost = resumed.getLevelsCount() == levels.size();
       offset = same && innermost ? resumed.getOffset() : 0;
-      resumed = same && !innermost ? resumed : null;
+      // The source may repeat inodes that are done. A check may go on in a later snapshot.
+      boolean mayFollow = kind == ListChanges.Kind.INODES && !level.rows.isEmpty();
+      resumed = (same ? !innermost : mayFollow) ? resumed : null;
     } else {
       mark(0);
     }
@@ -146,11 +147,18 @@ final class ChangeWalk {
     long done = offset;
     Crew.run(path(level), () -> entered[0] = visitor.visit(level.directory, level.row, done));
     if (entered[0] == null) {
-      resumed = null;
+      resumed = kind == ListChanges.Kind.INODES ? resumed : null;
       pass(level);
     } else {
       enter(entered[0], visitor);
     }
+  }
+
+  /** Tells a row from the others of its listing. */
+  private static ByteString key(ChangeRow row) {
+    return row.getName().isEmpty() && row.hasTarget()
+        ? ByteString.copyFromUtf8(Long.toString(row.getTarget().getAttributes().getInode()))
+        : row.getName();
   }
 
   /** The path of the row that is being visited. */
@@ -250,7 +258,7 @@ final class ChangeWalk {
     int sizeBytes = 0;
     for (Level level : levels) {
       MirrorPosition.Level noted =
-          MirrorPosition.Level.newBuilder().setCursor(level.cursor).setName(level.row.getName()).build();
+          MirrorPosition.Level.newBuilder().setCursor(level.cursor).setName(key(level.row)).build();
       sizeBytes += noted.getSerializedSize() + Integer.BYTES;
       if (sizeBytes > POSITION_BYTES_MAX) {
         position.clearOffset().clearSweep();

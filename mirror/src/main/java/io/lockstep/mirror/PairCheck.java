@@ -129,7 +129,12 @@ final class PairCheck implements ChangeWalk.Visitor {
 
   /** Compares one step, and returns its end. */
   private long compareBytes(Attributes original, long inode, long offset) throws Outcome {
-    SnapshotChanges.Digests wanted = source.digests(original.getInode(), offset, original.getSize());
+    SnapshotChanges.Digests wanted;
+    try {
+      wanted = source.digests(original.getInode(), offset, original.getSize());
+    } catch (Outcome e) {
+      throw new Outcome(e.code(), "the source cannot read its own file: " + e.getMessage());
+    }
     SortedSet<Long> differing = mirror.differing(inode, offset, wanted);
     if (!differing.isEmpty()) {
       throw new Outcome(

@@ -128,6 +128,8 @@ final class Rounds {
     } catch (Outcome e) {
       crew.awaitIdle();
       if (!resync && DIVERGED.contains(e.code())) {
+        // An ended session at the source fails with some of these codes, too.
+        books.pairs();
         LOG.warn("the round cannot build on its base, so a resync follows: {}", e.getMessage());
         log(target, true, start(true, start.getOrdersList()), e.getMessage());
       }

@@ -3,6 +3,7 @@ package io.lockstep.mirror;
 import static io.lockstep.mirror.VolumeTree.ROOT;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Vfs;
@@ -72,6 +73,12 @@ final class Workplace {
       AttributeChange change = new AttributeChange().uid(wanted.getUid()).gid(wanted.getGid());
       boolean hasMode = now.getType() != FileType.SYMLINK;
       now = vfs.setAttributes(ROOT, inode, hasMode ? change.mode(wanted.getMode()) : change);
+    }
+    boolean hasAcl = !wanted.getAccessAcl().isEmpty() || !wanted.getDefaultAcl().isEmpty();
+    if (hasAcl && !vfs.options().acls()) {
+      throw new Outcome(
+          ErrorCode.NOT_SUPPORTED,
+          "it has an ACL, but the mirror's volume has none: pause it, and run 'lockstep volume set VOLUME --acl on'");
     }
     setInline(inode, ACCESS_ACL, now.getAccessAcl(), wanted.getAccessAcl());
     setInline(inode, DEFAULT_ACL, now.getDefaultAcl(), wanted.getDefaultAcl());

@@ -28,7 +28,8 @@ final class PatchLoader extends ClassLoader {
           "metadata", Set.of("core", "wire", "lockd", "storage", "replication", "fs"),
           "storage", Set.of("core", "wire", "lockd", "metadata", "replication", "fs"),
           "replication", Set.of("core", "wire", "lockd", "metadata", "storage"),
-          "fs", Set.of("core", "wire", "lockd", "metadata", "storage", "replication"));
+          "fs", Set.of("core", "wire", "lockd", "metadata", "storage", "replication"),
+          "mirror", Set.of("core", "wire", "lockd", "metadata", "storage", "replication", "fs"));
 
   private final Map<String, byte[]> patched;
   private final String outermost;

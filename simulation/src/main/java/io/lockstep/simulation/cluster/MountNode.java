@@ -76,6 +76,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
 
   private long formerLosses;
   private boolean takingOver;
+  private boolean readOnly;
 
   MountNode(
       SimHost host,
@@ -218,6 +219,11 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     start(Cluster.VOLUME);
   }
 
+  /** Internal. Whether the sessions from now on promise to change nothing, as a mirror wants. */
+  public void readOnly(boolean value) {
+    readOnly = value;
+  }
+
   /** The same for any volume. */
   public void start(String volume) {
     start(volume, LongUnaryOperator.identity());
@@ -315,7 +321,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   /** Tries again where the real process would exit, and be started anew. */
   private void mount(String volume, LongUnaryOperator root) {
     OpenSession open =
-        OpenSession.newBuilder().setVolume(volume).setHost(host.name()).setPid(run).build();
+        OpenSession.newBuilder().setVolume(volume).setHost(host.name()).setPid(run).setReadOnly(readOnly).build();
     if (keeper != null) {
       keeper.onProcessStarted();
       open = keeper.naming(open);
@@ -329,7 +335,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
             new MountClient(master, opened, variants.timing.mounts(), variants.behind, new Rules());
         pages = new ModelPages(host);
         cacheDropper(pages::dropOnNotice);
-        serve(client.options(root.applyAsLong(opened.getRoot()), true));
+        serve(client.options(root.applyAsLong(opened.getRoot()), !readOnly));
       } catch (Outcome e) {
         fibers.sleep(PAUSE_NS);
       }

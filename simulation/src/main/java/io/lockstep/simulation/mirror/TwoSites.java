@@ -175,11 +175,13 @@ public final class TwoSites {
   /** Of the live tree if the snapshot's name is empty. */
   public WholeImage image(String volume, String snapshot) {
     WholeImage[] image = {null};
+    mount.readOnly(true);
     run(volume, vfs -> image[0] = WholeImage.read(vfs, top(vfs, snapshot)));
+    mount.readOnly(false);
     return image[0];
   }
 
-  public static long top(Vfs vfs, String snapshot) throws Outcome {
+  private static long top(Vfs vfs, String snapshot) throws Outcome {
     long root = vfs.options().root();
     if (snapshot.isEmpty()) {
       return root;

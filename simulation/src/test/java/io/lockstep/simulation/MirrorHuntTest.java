@@ -1,0 +1,26 @@
+package io.lockstep.simulation;
+
+import io.lockstep.core.patch.Patch;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The seeds of the hunt in which one volume mirrors another (P51). */
+class MirrorHuntTest {
+  private static final Seeds MIRRORS = Seeds.of(Workload.MIRRORS);
+
+  @Test
+  void pairsEqualTheSourceThroughStormsAndSwitches() {
+    MIRRORS.from(Long.getLong("first", 1)).assertPass(Integer.getInteger("seeds", 1));
+  }
+
+  @Test
+  @Tag("soak")
+  @Timeout(900)
+  void seedsFindAPositionThatIsNotSynced() {
+    MIRRORS
+        .showing("P51")
+        .assertFind(
+            Patch.of("io.lockstep.mirror.Rounds", "sites.mirror().vfs().syncFilesystem();", ""));
+  }
+}
