@@ -11,7 +11,7 @@ class MirrorHuntTest {
 
   @Test
   void pairsEqualTheSourceThroughStormsAndSwitches() {
-    MIRRORS.from(Long.getLong("first", 1)).assertPass(Integer.getInteger("seeds", 1));
+    MIRRORS.from(Long.getLong("mirror.first", 1)).assertPass(Integer.getInteger("mirror.seeds", 1));
   }
 
   @Test

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /**
  * Random changes of a source, and a service that crashes after each of its operations. Each pair
  * must equal what a mount shows of the source. {@code -Dseed=N} replays one seed, and {@code
- * -Dseeds=N} runs more.
+ * -Dmirror.seeds=N} runs more.
  */
 class MirrorFuzzTest {
   private static final Set<BodyCase> CHANGES =
@@ -53,9 +53,9 @@ class MirrorFuzzTest {
 
   private static LongStream seeds(int count) {
     Long one = Long.getLong("seed");
-    long first = Long.getLong("first", 1);
+    long first = Long.getLong("mirror.first", 1);
     return one == null
-        ? LongStream.range(first, first + Integer.getInteger("seeds", count))
+        ? LongStream.range(first, first + Integer.getInteger("mirror.seeds", count))
         : LongStream.of(one);
   }
 
