@@ -3,11 +3,13 @@ package io.lockstep.simulation.mirror;
 import io.lockstep.core.Check;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MirrorNode;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.work.Application;
+import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeMirror;
 import io.lockstep.wire.message.CreateSnapshot;
@@ -42,8 +44,8 @@ public final class TwoSites {
   }
 
   private static final long SECOND_NS = 1_000_000_000L;
-  private static final long WAIT_SECONDS = 20_000;
-  private static final long TRIES_MAX = 200;
+  private static final long WAIT_SECONDS = 400;
+  private static final long TRIES_MAX = 100;
 
   /** Only orders cause rounds. */
   private static final long EVERY_SECONDS = TimeUnit.DAYS.toSeconds(300);
@@ -252,8 +254,17 @@ public final class TwoSites {
             row().getRecord().getOrdersList().stream()
                 .filter(each -> each.getKind() == kind && each.getDone())
                 .findAny();
-    cluster.await("the order " + kind, WAIT_SECONDS, () -> done.get().isPresent());
+    awaitService("the order " + kind, () -> done.get().isPresent());
     return done.get().orElseThrow();
+  }
+
+  /** Each crash of the service gives it its time anew. */
+  private void awaitService(String what, Cluster.Condition done) {
+    SimHost host = service(0).host();
+    while (!done.holds()) {
+      int life = host.life();
+      cluster.await(what, WAIT_SECONDS, () -> done.holds() || host.life() != life);
+    }
   }
 
   /** Orders work, and again after a failure, which faults may cause. */
@@ -331,9 +342,8 @@ public final class TwoSites {
 
   /** Waits until no round is open. Requires that both snapshots of the newest pair are equal. */
   public WholeImage judge() {
-    cluster.await(
+    awaitService(
         "the round to end",
-        WAIT_SECONDS,
         () ->
             row().getNewestIsBase()
                 && !row().getRecord().hasRound()
