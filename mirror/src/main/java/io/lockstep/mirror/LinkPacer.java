@@ -29,6 +29,9 @@ final class LinkPacer {
 
   private record Waiter(int sizeBytes, CompletableFuture<Void> admitted) {}
 
+  /** The bytes of all reads up to one that was sent then. */
+  private record Delivery(long totalBytes, long sentNs) {}
+
   private final Threads threads;
   private final CompletableFuture<Void> stopped;
   private volatile long bytesPerSecondMax;
@@ -40,12 +43,12 @@ final class LinkPacer {
   @GuardedBy("lock")
   private long underWayBytes;
 
-  /** What was delivered, fading by 1/e each second. So it is also the bytes per second. */
   @GuardedBy("lock")
-  private double recentBytes;
+  private Delivery last;
 
+  /** What the link has lately delivered. */
   @GuardedBy("lock")
-  private long deliveredNs;
+  private long bytesPerSecond;
 
   @GuardedBy("lock")
   private long fastestNs = SECOND_NS;
@@ -57,19 +60,30 @@ final class LinkPacer {
   LinkPacer(Threads threads, CompletableFuture<Void> stopped) {
     this.threads = threads;
     this.stopped = stopped;
-    this.deliveredNs = nowNs();
+    
     this.paidNs = nowNs();
+    this.last = new Delivery(0, nowNs());
   }
 
   /** 0 = no limit. */
-  void limit(long bytesPerSecond) {
-    bytesPerSecondMax = bytesPerSecond;
+  void limit(long perSecond) {
+    bytesPerSecondMax = perSecond;
+  }
+
+  /** The link may have become slower since it was last used. */
+  void measureAnew() {
+    long nowNs = nowNs();
+    synchronized (lock) {
+      bytesPerSecond = 0;
+      fastestNs = SECOND_NS;
+      last = new Delivery(0, nowNs);
+    }
   }
 
   /** How much one read should ask for: a whole number of blocks. */
   int pieceBytes() {
     synchronized (lock) {
-      long pieces = Math.max(1, (long) recentBytes / 8 / PIECE_BYTES_MIN);
+      long pieces = Math.max(1, allowedBytesPerSecond() / 8 / PIECE_BYTES_MIN);
       return (int) Math.min(pieces * PIECE_BYTES_MIN, Limits.PAYLOAD_BYTES_MAX);
     }
   }
@@ -77,8 +91,14 @@ final class LinkPacer {
   /** How much work may be begun, so that it ends within about two seconds. */
   long backlogBytesMax() {
     synchronized (lock) {
-      return Math.min(2 * ((long) recentBytes + PIECE_BYTES_MIN), UNDER_WAY_BYTES_MAX);
+      return Math.min(2 * (allowedBytesPerSecond() + PIECE_BYTES_MIN), UNDER_WAY_BYTES_MAX);
     }
+  }
+
+  @GuardedBy("lock")
+  private long allowedBytesPerSecond() {
+    long limit = bytesPerSecondMax;
+    return limit == 0 ? bytesPerSecond : Math.min(limit, bytesPerSecond);
   }
 
   /** Waits until the rate allows so many more bytes. Fails once the worker is stopped. */
@@ -111,9 +131,13 @@ final class LinkPacer {
       threads.waits().await(waiter.admitted, Times.DEFAULT.operationNs());
     }
     long sentNs = nowNs();
+    Delivery before;
+    synchronized (lock) {
+      before = last;
+    }
     try {
       read.run();
-      onDelivered(sizeBytes, sentNs, nowNs());
+      onDelivered(sizeBytes, before, sentNs, nowNs());
     } finally {
       synchronized (lock) {
         underWayBytes -= sizeBytes;
@@ -122,13 +146,23 @@ final class LinkPacer {
     }
   }
 
-  private void onDelivered(int sizeBytes, long sentNs, long nowNs) {
+  /** Measures the rate as TCP's BBR does, so that a burst of answers does not look like speed. */
+  private void onDelivered(int sizeBytes, Delivery before, long sentNs, long nowNs) {
+    long tookNs = Math.max(1, nowNs - sentNs);
+    long intervalNs = Math.max(tookNs, sentNs - before.sentNs);
     synchronized (lock) {
-      double seconds = Math.max(0, nowNs - deliveredNs) / (double) SECOND_NS;
-      recentBytes = recentBytes * StrictMath.exp(-seconds) + sizeBytes;
-      deliveredNs = nowNs;
-      fastestNs = Math.min(fastestNs, nowNs - sentNs);
+      last = new Delivery(last.totalBytes + sizeBytes, sentNs);
+      long measured = (long) ((last.totalBytes - before.totalBytes) * (double) SECOND_NS / intervalNs);
+      fastestNs = Math.min(fastestNs, tookNs);
+      // A quick answer at a low rate shows only that little was asked.
+      bytesPerSecond = tookNs > spanNs(sizeBytes) ? measured : Math.max(measured, bytesPerSecond);
     }
+  }
+
+  /** How long a read may take. */
+  @GuardedBy("lock")
+  private long spanNs(int sizeBytes) {
+    return fastestNs + (sizeBytes < PIECE_BYTES_MIN ? SMALL_QUEUE_NS : QUEUE_NS);
   }
 
   private void admit() {
@@ -144,8 +178,8 @@ final class LinkPacer {
 
   @GuardedBy("lock")
   private boolean hasRoom(int sizeBytes) {
-    long spanNs = fastestNs + (sizeBytes < PIECE_BYTES_MIN ? SMALL_QUEUE_NS : QUEUE_NS);
-    return underWayBytes <= Math.max(PIECE_BYTES_MIN, recentBytes * spanNs / SECOND_NS);
+    double windowBytes = bytesPerSecond * (double) spanNs(sizeBytes) / SECOND_NS;
+    return underWayBytes <= Math.max(PIECE_BYTES_MIN, windowBytes);
   }
 
   private long nowNs() {

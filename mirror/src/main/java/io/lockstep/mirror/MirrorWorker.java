@@ -15,6 +15,7 @@ import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SessionReply;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -185,9 +186,12 @@ public final class MirrorWorker {
   }
 
   private void report(Outcome failure) {
+    // Some failures have only the name of their code as a message.
+    String code = failure.code().name();
+    String error = failure.getMessage().replaceFirst(code + "$", code.toLowerCase(Locale.ROOT).replace('_', ' '));
     try {
-      books.reportFailure(failure.getMessage());
-      books.end(served, failure.getMessage(), "");
+      books.reportFailure(error);
+      books.end(served, error, "");
       if (clients.containsKey(source)) {
         books.reportFailureToSource();
       }

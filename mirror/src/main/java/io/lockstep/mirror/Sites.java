@@ -15,7 +15,9 @@ record Sites(
     LinkPacer link,
     Threads threads,
     long checkpointNs) {
+  /** For one round, or one part of a check. */
   Crew newCrew() {
+    link.measureAnew();
     return new Crew(threads, link);
   }
 

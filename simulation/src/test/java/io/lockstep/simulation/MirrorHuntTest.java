@@ -10,6 +10,8 @@ class MirrorHuntTest {
   private static final Seeds MIRRORS = Seeds.of(Workload.MIRRORS);
 
   @Test
+  @Tag("soak")
+  @Timeout(900)
   void pairsEqualTheSourceThroughStormsAndSwitches() {
     MIRRORS.from(Long.getLong("mirror.first", 1)).assertPass(Integer.getInteger("mirror.seeds", 1));
   }

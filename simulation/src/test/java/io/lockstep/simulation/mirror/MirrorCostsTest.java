@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Limits;
 import io.lockstep.wire.message.MirrorOrder;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What rounds send over a slow link, and how well they use it. All times are virtual. */
@@ -37,6 +38,7 @@ class MirrorCostsTest {
   }
 
   @Test
+  @Tag("soak")
   void largeFileFillsTheLinkWithAShortQueue() {
     stage.write("image", 0, 32 * MIB);
     SlowLink link = firstCopy(0);
@@ -47,10 +49,12 @@ class MirrorCostsTest {
   }
 
   @Test
+  @Tag("soak")
   void smallFilesTravelSideBySideAndOnce() {
     stage.fill("tree", 600, 16 << 10);
     SlowLink link = firstCopy(0);
-    System.out.println(link.bytesPerSecond(600 << 14) + " bytes/s, reads " + link.readsMax);
+    System.out.println(link.bytesPerSecond(600 << 14) + " bytes/s, calls " + link.callsMax);
+    assertThat(link.callsMax).isGreaterThanOrEqualTo(32);
     assertThat(link.bytesPerSecond(600 << 14)).isGreaterThan(SlowLink.BYTES_PER_SECOND * 6 / 10);
     assertThat(link.sizeBytes).isLessThan(600L * 18_000);
   }
@@ -81,6 +85,18 @@ class MirrorCostsTest {
   }
 
   @Test
+  void imageThatARevertHasRenumberedCostsOnlyItsChanges() {
+    long before = stage.write("image", 0, 2 * MIB);
+    sites.snapshotSource("before");
+    stage.write("image", MIB, Limits.BLOCK_BYTES);
+    firstCopy(0);
+    sites.revertSource("before");
+    assertThat(stage.write("image", 0, 1)).isNotEqualTo(before);
+    assertThat(round().sizeBytes).isLessThan(40_000);
+  }
+
+  @Test
+  @Tag("soak")
   void oneBlockOfAnImageCostsOneBlockAlsoOnTheWayBack() {
     stage.write("image", 0, 8 * MIB);
     firstCopy(0);

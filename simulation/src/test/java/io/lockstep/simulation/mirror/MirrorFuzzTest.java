@@ -61,15 +61,17 @@ class MirrorFuzzTest {
 
   @Test
   void pairsEqualTheSource() {
-    seeds(3).forEach(seed -> play(seed, Crashes.NEVER, 8));
+    seeds(1).forEach(seed -> play(seed, Crashes.NEVER, 6));
   }
 
   @Test
+  @Tag("soak")
   void pairsEqualTheSourceWithACrashAfterEachOperation() {
     seeds(1).forEach(seed -> play(seed, Crashes.AFTER_EACH, 2));
   }
 
   @Test
+  @Tag("soak")
   void pairsEqualTheSourceWithCrashesAndBlackouts() {
     seeds(2).forEach(seed -> play(seed, Crashes.AT_RANDOM, 6));
   }

@@ -20,6 +20,7 @@ import io.lockstep.wire.posix.InodeFlags;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -57,10 +58,10 @@ class MirrorScenesTest {
   @Test
   void positionPassesNoBytesThatAPowerCutLoses() {
     sites.checkpointNs(SECOND_NS);
-    stage.write("image", 0, 8 * MIB);
+    stage.write("image", 0, 12 * MIB);
     sites.follow(0);
     sites.judge();
-    stage.write("image", 1, 8 * MIB - 1);
+    stage.write("image", 1, 12 * MIB - 1);
     new SlowLink(stage);
     sites.order(MirrorOrder.Kind.ROUND);
     stage.cluster.await("a position", 60, () -> stage.position().getOffset() > MIB);
@@ -71,6 +72,7 @@ class MirrorScenesTest {
   }
 
   @Test
+  @Tag("soak")
   void pausedServiceChangesNothingAfterItsSuccessor() {
     copyHalfAnImage();
     stage.cluster.time().runUntil(stage.cluster.time().nowNs() + SECOND_NS / 2);
@@ -86,6 +88,7 @@ class MirrorScenesTest {
   }
 
   @Test
+  @Tag("soak")
   void lostTargetOfAnUnfinishedRoundLeadsToAResync() {
     copyHalfAnImage();
     sites.service(0).host().crash();
@@ -121,6 +124,7 @@ class MirrorScenesTest {
   }
 
   @Test
+  @Tag("soak")
   void treeDeeperThanAnyPathIsCopiedMovedAndDeleted() {
     sites.checkpointNs(SECOND_NS / 10);
     ByteString name = bytes("d".repeat(200));
@@ -146,6 +150,7 @@ class MirrorScenesTest {
   }
 
   @Test
+  @Tag("soak")
   void resyncOfALargeDirectoryGoesOnAfterCrashesAndSendsOnlyWhatDiffers() {
     sites.checkpointNs(0);
     stage.fill("tree", 1200, 0);
@@ -224,6 +229,7 @@ class MirrorScenesTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("soak")
   void checkFindsAWrongCopyAndResyncMendsIt(Lie lie) {
     copyWith(lie);
     sites.order(MirrorOrder.Kind.CHECK);

@@ -79,6 +79,7 @@ class RoundMutantsTest {
   }
 
   @Test
+  @Tag("soak")
   void positionPassesRunningTasks() {
     assertThat(
             patch("Checkpoints", "crew.finish();", "if (position.getOffset() == 0) crew.finish();")
@@ -92,7 +93,7 @@ class RoundMutantsTest {
             "Round",
             "base.source.number(before.getInode())",
             "before.getInode() == after.getInode() ? base.source.number(before.getInode()) : 0")
-        .assertCaughtBy(() -> cost(MirrorCostsTest::oneBlockOfAnImageCostsOneBlockAlsoOnTheWayBack));
+        .assertCaughtBy(() -> cost(MirrorCostsTest::imageThatARevertHasRenumberedCostsOnlyItsChanges));
   }
 
   @Test

@@ -12,13 +12,13 @@ final class SlowLink implements MirrorStage.Tap {
 
   private final MirrorStage stage;
   private long freeNs;
-  private int reads;
+  private int calls;
 
   /** Without the renewals of the session, which go with time. */
   int messages;
 
   long sizeBytes;
-  int readsMax;
+  int callsMax;
   long queueNsMax;
 
   /** When the first read came, and when the last one was answered. */
@@ -39,8 +39,7 @@ final class SlowLink implements MirrorStage.Tap {
     VirtualTime time = stage.cluster.time();
     int read = request.hasReadObject() ? 1 : 0;
     messages += request.hasRenewSession() ? 0 : 1;
-    reads += read;
-    readsMax = Math.max(readsMax, reads);
+    callsMax = Math.max(callsMax, ++calls);
     firstNs = firstNs == 0 && read == 1 ? time.nowNs() : firstNs;
     return responder.through(
         (reply, payload) -> {
@@ -53,7 +52,7 @@ final class SlowLink implements MirrorStage.Tap {
               freeNs + DELAY_NS,
               "link",
               () -> {
-                reads -= read;
+                calls--;
                 responder.reply(reply, payload);
               });
         });
