@@ -9,6 +9,7 @@ import io.lockstep.wire.message.MirrorRow;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -144,7 +145,7 @@ class MirrorFuzzTest {
     private final MirrorStage stage;
     private final Crashes crashes;
     private final Random random;
-    private Object progress = "";
+    private final Set<Object> reached = new HashSet<>();
     private int allowed;
     private int left = 1;
     private int count;
@@ -181,8 +182,8 @@ class MirrorFuzzTest {
               stage.position().toBuilder().clearDoneBytes().clearDoneFiles().build(),
               row.getRecord().getCheck().getPosition(),
               row.getRecord().getOrdersList());
-      allowed = now.equals(progress) ? allowed + 1 : 1;
-      progress = now;
+      allowed = reached.add(now) ? 1 : allowed + 1;
+      stage.cluster.time().note("test", "crash " + count + " in " + stage.position().getPhase() + ", next after " + allowed);
       left = crashes == Crashes.AFTER_EACH ? allowed : 1 + random.nextInt(80 * allowed);
       int blow = crashes == Crashes.AFTER_EACH ? 0 : random.nextInt(3);
       if (blow != 0) {
