@@ -72,7 +72,7 @@ final class ChangeWalk {
   private final VolumeTree mirror;
   private final Crew crew;
   private final LinkPacer link;
-  private final Checkpoints checkpoints;
+  private final WalkCheckpoints checkpoints;
   private final List<Level> levels = new ArrayList<>();
   private ListChanges.Kind kind = ListChanges.Kind.DIRECTORY;
 
@@ -88,7 +88,7 @@ final class ChangeWalk {
       VolumeTree mirror,
       Crew crew,
       LinkPacer link,
-      Checkpoints checkpoints) {
+      WalkCheckpoints checkpoints) {
     this.target = target;
     this.baseSlot = baseSlot;
     this.mirror = mirror;
@@ -220,7 +220,8 @@ final class ChangeWalk {
                 }
               };
           link.pay(complete ? 0 : entry.getSerializedSize());
-          crew.start(VolumeTree.child(directory.original.getTargetPath(), entry.getName()), 0, task);
+          crew.start(
+              VolumeTree.child(directory.original.getTargetPath(), entry.getName()), 0, task);
         }
       }
       long cursor = page.get(page.size() - 1).getCursor();

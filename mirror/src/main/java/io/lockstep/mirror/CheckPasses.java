@@ -81,7 +81,7 @@ final class CheckPasses {
     }
     log(start);
     Crew crew = sites.newCrew();
-    Checkpoints checkpoints = sites.checkpoints(crew, start, this::logOrPause);
+    WalkCheckpoints checkpoints = sites.checkpoints(crew, start, this::logOrPause);
     VolumeTree mirror = sites.mirror().in(books.row().getNewest().getSlot());
     String difference = "";
     try {
@@ -108,7 +108,9 @@ final class CheckPasses {
     log(position);
     if (isRoundDue.getAsBoolean()
         || !isDue()
-        || !position.getOrdersList().containsAll(Rounds.ids(books.orders(MirrorOrder.Kind.CHECK)))) {
+        || !position
+            .getOrdersList()
+            .containsAll(Rounds.ids(books.orders(MirrorOrder.Kind.CHECK)))) {
       throw new Outcome(ErrorCode.INTERRUPTED, "the check pauses");
     }
   }

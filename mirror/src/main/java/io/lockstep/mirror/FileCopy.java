@@ -33,7 +33,8 @@ final class FileCopy {
 
   static final int MIB = 1 << 20;
 
-  private static final ByteBuffer ZEROS = ByteBuffer.allocate(Limits.BLOCK_BYTES).asReadOnlyBuffer();
+  private static final ByteBuffer ZEROS =
+      ByteBuffer.allocate(Limits.BLOCK_BYTES).asReadOnlyBuffer();
 
   private final VolumeTree target;
   private final VolumeTree live;

@@ -27,6 +27,11 @@ final class LinkPacer {
   /** A read below {@link #PIECE_BYTES_MIN} that takes 0.3 s is sent again, to a second member. */
   private static final long SMALL_QUEUE_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
+  /** Asks the source for bytes, and waits for them. */
+  interface Read {
+    void run() throws Outcome;
+  }
+
   private record Waiter(int sizeBytes, CompletableFuture<Void> admitted) {}
 
   /** The bytes of all reads up to one that was sent then. */
@@ -60,7 +65,7 @@ final class LinkPacer {
   LinkPacer(Threads threads, CompletableFuture<Void> stopped) {
     this.threads = threads;
     this.stopped = stopped;
-    
+
     this.paidNs = nowNs();
     this.last = new Delivery(0, nowNs());
   }
@@ -119,7 +124,7 @@ final class LinkPacer {
   }
 
   /** Runs a read of so many bytes when its turn has come. */
-  void fetch(int sizeBytes, Crew.Task read) throws Outcome {
+  void fetch(int sizeBytes, Read read) throws Outcome {
     pay(sizeBytes);
     Waiter waiter = new Waiter(sizeBytes, new CompletableFuture<>());
     synchronized (lock) {
@@ -152,7 +157,8 @@ final class LinkPacer {
     long intervalNs = Math.max(tookNs, sentNs - before.sentNs);
     synchronized (lock) {
       last = new Delivery(last.totalBytes + sizeBytes, sentNs);
-      long measured = (long) ((last.totalBytes - before.totalBytes) * (double) SECOND_NS / intervalNs);
+      long measured =
+          (long) ((last.totalBytes - before.totalBytes) * (double) SECOND_NS / intervalNs);
       fastestNs = Math.min(fastestNs, tookNs);
       // A quick answer at a low rate shows only that little was asked.
       bytesPerSecond = tookNs > spanNs(sizeBytes) ? measured : Math.max(measured, bytesPerSecond);

@@ -44,7 +44,8 @@ final class MirrorBooks {
   private long serial;
   private long sourceReportNs;
 
-  MirrorBooks(MasterPort mirror, MasterPort source, String sourceVolume, Clock clock, LinkPacer link) {
+  MirrorBooks(
+      MasterPort mirror, MasterPort source, String sourceVolume, Clock clock, LinkPacer link) {
     this.sourceVolume = sourceVolume;
     this.mirror = mirror;
     this.source = source;
@@ -142,7 +143,8 @@ final class MirrorBooks {
 
   /** Sets the totals of a walk through the whole volume, which may have changed since. */
   MirrorPosition.Builder withTotals(MirrorPosition.Builder position) throws Outcome {
-    Request get = Request.newBuilder().setGetVolume(GetVolume.newBuilder().setName(sourceVolume)).build();
+    Request get =
+        Request.newBuilder().setGetVolume(GetVolume.newBuilder().setName(sourceVolume)).build();
     VolumeRow found = source.ask(get, CALL_NS).getVolume().getVolume();
     return position.setTotalBytes(found.getChargedBytes()).setTotalFiles(found.getChargedFiles());
   }
@@ -187,7 +189,9 @@ final class MirrorBooks {
 
   private void reportToSource(MirrorReport report, long timeoutNs) throws Outcome {
     long everySeconds = record().getSettings().getEverySeconds();
-    ask(AskSource.newBuilder().setBase(base()).setEverySeconds(everySeconds).setReport(report), timeoutNs);
+    ask(
+        AskSource.newBuilder().setBase(base()).setEverySeconds(everySeconds).setReport(report),
+        timeoutNs);
     sourceReportNs = clock.nowNs() + REPORT_NS;
   }
 

@@ -57,7 +57,15 @@ public final class MirrorWorker {
         ReplicationOptions replication,
         MountRules rules,
         RandomGenerator random) {
-      this(volume, sourceVolume, host, pid, replication, rules, random, TimeUnit.SECONDS.toNanos(10));
+      this(
+          volume,
+          sourceVolume,
+          host,
+          pid,
+          replication,
+          rules,
+          random,
+          TimeUnit.SECONDS.toNanos(10));
     }
   }
 
@@ -188,7 +196,10 @@ public final class MirrorWorker {
   private void report(Outcome failure) {
     // Some failures have only the name of their code as a message.
     String code = failure.code().name();
-    String error = failure.getMessage().replaceFirst(code + "$", code.toLowerCase(Locale.ROOT).replace('_', ' '));
+    String error =
+        failure
+            .getMessage()
+            .replaceFirst(code + "$", code.toLowerCase(Locale.ROOT).replace('_', ' '));
     try {
       books.reportFailure(error);
       books.end(served, error, "");

@@ -37,11 +37,15 @@ final class PairCheck implements ChangeWalk.Visitor {
   private final VolumeTree source;
   private final VolumeTree mirror;
   private final Crew crew;
-  private final Checkpoints checkpoints;
+  private final WalkCheckpoints checkpoints;
   private final ChangeWalk walk;
 
   PairCheck(
-      VolumeTree source, VolumeTree mirror, Crew crew, LinkPacer link, Checkpoints checkpoints) {
+      VolumeTree source,
+      VolumeTree mirror,
+      Crew crew,
+      LinkPacer link,
+      WalkCheckpoints checkpoints) {
     this.source = source;
     this.mirror = mirror;
     this.crew = crew;

@@ -49,7 +49,7 @@ final class Round {
   private final VolumeTree live;
   private final Crew crew;
   private final LinkPacer link;
-  private final Checkpoints checkpoints;
+  private final WalkCheckpoints checkpoints;
   private final Workplace workplace;
   private final ChangeWalk walk;
 
@@ -65,7 +65,7 @@ final class Round {
       VolumeTree live,
       Crew crew,
       LinkPacer link,
-      Checkpoints checkpoints) {
+      WalkCheckpoints checkpoints) {
     this.target = target;
     this.base = base;
     this.live = live;

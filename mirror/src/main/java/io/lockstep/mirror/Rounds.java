@@ -107,7 +107,7 @@ final class Rounds {
     // The cause of a failure stays until the round has moved on.
     log(target, resync, start, books.record().getReport().getError());
     Crew crew = sites.newCrew();
-    Checkpoints checkpoints =
+    WalkCheckpoints checkpoints =
         sites.checkpoints(
             crew,
             start,
@@ -141,7 +141,11 @@ final class Rounds {
   private void log(PairRow target, boolean resync, MirrorPosition position, String error)
       throws Outcome {
     AdvanceMirror.Builder change = AdvanceMirror.newBuilder();
-    change.getRoundBuilder().setTarget(target.getPair()).setResync(resync).setPosition(position.toByteString());
+    change
+        .getRoundBuilder()
+        .setTarget(target.getPair())
+        .setResync(resync)
+        .setPosition(position.toByteString());
     change.getReportBuilder().setError(error);
     String whole = books.row().hasNewest() ? "resyncing" : "first copy";
     books.report(change, resync ? whole : "copying", position);
@@ -160,7 +164,11 @@ final class Rounds {
       books.log(AdvanceMirror.newBuilder().setCheck(mended));
     }
     books.reportIdle();
-    String result = "%d files were %s".formatted(end.getDoneFiles(), base == null ? "compared, and mended where they differed" : "copied or updated");
+    String result =
+        "%d files were %s"
+            .formatted(
+                end.getDoneFiles(),
+                base == null ? "compared, and mended where they differed" : "copied or updated");
     books.end(end.getOrdersList(), "", result);
   }
 }

@@ -21,7 +21,7 @@ record Sites(
     return new Crew(threads, link);
   }
 
-  Checkpoints checkpoints(Crew crew, MirrorPosition start, Checkpoints.Recorder recorder) {
-    return new Checkpoints(crew, threads.clock(), checkpointNs, start, recorder);
+  WalkCheckpoints checkpoints(Crew crew, MirrorPosition start, WalkCheckpoints.Recorder recorder) {
+    return new WalkCheckpoints(crew, threads.clock(), checkpointNs, start, recorder);
   }
 }

@@ -114,7 +114,8 @@ record VolumeTree(MasterPort master, Vfs vfs, SnapshotChanges changes, int slot)
 
   /** Without those that are part of the attributes. */
   Map<ByteString, ByteString> xattrs(long inode) throws Outcome {
-    Request.Builder list = Request.newBuilder().setListXattr(ListXattr.newBuilder().setInode(inode));
+    Request.Builder list =
+        Request.newBuilder().setListXattr(ListXattr.newBuilder().setInode(inode));
     Map<ByteString, ByteString> values = new LinkedHashMap<>();
     for (ByteString name : ask(list).getListXattr().getNamesList()) {
       GetXattr.Builder get = GetXattr.newBuilder().setInode(inode).setName(name);

@@ -183,7 +183,7 @@ public final class MountClient {
   /** Internal. Compares the snapshots of the volume. Call this after {@link #serve}. */
   public SnapshotChanges changes() {
     MasterCalls master = new MasterCalls(session, session.threads, times.operationNs(), null);
-    return new SnapshotChanges(master, files.objects(), vfs);
+    return new SnapshotChanges(master, files.objects(), new ReadDigests(vfs));
   }
 
   /** What the calls of programs wait for, if any do. Never blocks. */

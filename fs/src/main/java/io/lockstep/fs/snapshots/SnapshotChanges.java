@@ -1,21 +1,16 @@
 package io.lockstep.fs.snapshots;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.core.Checksums;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.fs.calls.MasterCalls;
-import io.lockstep.fs.vfs.Files;
-import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.members.ReadRunner;
 import io.lockstep.replication.reads.ObjectReads;
 import io.lockstep.wire.message.ByteRange;
-import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.DiffObjects;
 import io.lockstep.wire.message.DiffObjectsReply;
 import io.lockstep.wire.message.DigestObject;
@@ -24,7 +19,6 @@ import io.lockstep.wire.message.ListChanges;
 import io.lockstep.wire.message.ListChangesReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
-import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -41,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 public final class SnapshotChanges {
   private static final int UNIT = Limits.DIGEST_BYTES;
 
-  /** The most that one step reads itself, or calls changed because its base is unreadable. */
+  /** The most that one step calls changed because its base is unreadable. */
   private static final int STEP_BYTES = 16 * UNIT;
 
   /**
@@ -59,14 +53,19 @@ public final class SnapshotChanges {
    */
   public record Digests(SortedMap<Long, ByteString> byOffset, long end) {}
 
+  /** Gives one step of {@link #digest} by reading the bytes. */
+  public interface Reader {
+    Digests read(long file, long offset, long end) throws Outcome;
+  }
+
   private final MasterCalls master;
   private final ObjectReads objects;
-  private final Vfs vfs;
+  private final Reader reader;
 
-  public SnapshotChanges(MasterCalls master, ObjectReads objects, Vfs vfs) {
+  public SnapshotChanges(MasterCalls master, ObjectReads objects, Reader reader) {
     this.master = master;
     this.objects = objects;
-    this.vfs = vfs;
+    this.reader = reader;
   }
 
   public ListChangesReply list(ListChanges request) throws Outcome {
@@ -156,7 +155,7 @@ public final class SnapshotChanges {
   public Digests digest(long file, long offset, long end) throws Outcome {
     master.requireLevel(FeatureLevel.SIXTH);
     if (!SnapshotTree.contains(file)) {
-      return readDigests(file, offset, Math.min(end, vfs.attributes(file).getSize()));
+      return reader.read(file, offset, end);
     }
     while (true) {
       StoredPiece piece = StoredPiece.find(master, file, offset);
@@ -165,7 +164,7 @@ public final class SnapshotChanges {
       long stop = last <= placeEnd ? last : placeEnd - placeEnd % UNIT;
       if (offset < last && stop <= offset) {
         // This MiB lies in several pieces.
-        return readDigests(file, offset, Math.min(last, offset + UNIT));
+        return reader.read(file, offset, Math.min(last, offset + UNIT));
       }
       Digests found =
           offset >= last || piece.isHoleFrom(offset)
@@ -196,43 +195,6 @@ public final class SnapshotChanges {
       found.put(start + each.getOffset(), each.getSha256());
     }
     return new Digests(found, start + reply.getDigestObject().getEnd());
-  }
-
-  private Digests readDigests(long file, long offset, long end) throws Outcome {
-    SortedMap<Long, ByteString> found = new TreeMap<>();
-    Files files = vfs.files();
-    long handle = files.open(Caller.getDefaultInstance(), file, OpenMode.READ);
-    try {
-      long at = end - offset > UNIT ? firstUnitWithData(handle, offset, end) : offset;
-      for (long stop = Math.min(end, at + STEP_BYTES); at < stop; at += UNIT) {
-        ByteBuffer bytes = ByteBuffer.allocate((int) Math.min(UNIT, end - at));
-        while (bytes.hasRemaining()) {
-          int count = files.read(handle, at + bytes.position(), bytes.slice());
-          if (count == 0) {
-            throw new Outcome(ErrorCode.IO_ERROR, "inode " + file + " was cut during a read");
-          }
-          bytes.position(bytes.position() + count);
-        }
-        if (!Checksums.areZeros(bytes.array())) {
-          found.put(at, ByteString.copyFrom(Checksums.sha256(bytes.array())));
-        }
-      }
-      return new Digests(found, Math.min(at, end));
-    } finally {
-      files.release(handle);
-    }
-  }
-
-  private long firstUnitWithData(long handle, long offset, long end) throws Outcome {
-    try {
-      long data = vfs.files().seek(handle, offset, /* hole= */ false);
-      return data - data % UNIT;
-    } catch (Outcome e) {
-      if (e.code() == ErrorCode.NO_SUCH_DEVICE_OR_ADDRESS) {
-        return end;
-      }
-      throw e;
-    }
   }
 
   /** Asks about the first piece. Null if a program may have written one of them meanwhile (P16). */

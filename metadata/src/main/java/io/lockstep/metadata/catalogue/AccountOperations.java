@@ -28,7 +28,7 @@ final class AccountOperations {
       return Replies.failure(
           ErrorCode.NOT_FOUND, "there is no volume named '" + asked.getVolume() + "'");
     }
-    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    VolumeMirroring mirrors = new VolumeMirroring(state, volume.getVolume());
     if (asked.hasDirectory() && mirrors.isMirror()) {
       return mirrors.refusal("have quotas of directories");
     }

@@ -15,6 +15,7 @@ import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DeadRecord;
+import io.lockstep.wire.message.MirrorRecord;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.SetRecord;
@@ -72,10 +73,6 @@ public final class Catalogue {
     VolumeSnapshotsRecord record =
         read(VolumeSnapshotsRecord.parser(), state.get(Keys.of(Tables.SNAPSHOTS, volume)));
     return record == null ? VolumeSnapshotsRecord.getDefaultInstance() : record;
-  }
-
-  boolean isMirror(long volume) {
-    return new Mirrors(state, volume).isMirror();
   }
 
   /** The set, or null. */
@@ -266,5 +263,11 @@ public final class Catalogue {
 
   private <T extends MessageLite> List<T> all(Parser<T> parser, byte table) {
     return some(parser, Keys.of(table), Keys.endOf(table), Integer.MAX_VALUE);
+  }
+
+  /** Of a volume that has never taken part in mirroring, the default instance. */
+  MirrorRecord mirror(long volume) {
+    MirrorRecord record = read(MirrorRecord.parser(), state.get(Keys.of(Tables.MIRROR, volume)));
+    return record == null ? MirrorRecord.getDefaultInstance() : record;
   }
 }

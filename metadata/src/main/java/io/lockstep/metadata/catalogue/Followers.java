@@ -46,7 +46,7 @@ public final class Followers {
         .orElse(Follower.newBuilder().setName(name).setGapSeconds(GAP_SECONDS).build());
   }
 
-  private static Follower find(Mirrors mirrors, SessionRecord session) {
+  private static Follower find(VolumeMirroring mirrors, SessionRecord session) {
     Follower follower = find(mirrors.record(), name(session));
     // Without certificates, every process is an operator.
     return session.getClient().isEmpty()
@@ -61,7 +61,8 @@ public final class Followers {
     return record.clearFollowers().addAllFollowers(all.values());
   }
 
-  static Reply allow(Mirrors mirrors, MirrorRecord.Builder record, ChangeMirror.Allow allow) {
+  static Reply allow(
+      VolumeMirroring mirrors, MirrorRecord.Builder record, ChangeMirror.Allow allow) {
     if (mirrors.isMirror()) {
       return mirrors.refusal("be a source");
     }
@@ -80,11 +81,11 @@ public final class Followers {
 
   /** What a follower may know. */
   public static SourceReply describe(KvReader state, SessionRecord session, long nowNs) {
-    Mirrors mirrors = new Mirrors(state, session.getVolume());
+    VolumeMirroring mirrors = new VolumeMirroring(state, session.getVolume());
     SourceReply.Builder reply = SourceReply.newBuilder();
     mirrors.pairs().stream()
         .filter(each -> each.getPair().getId() != 0)
-        .forEach(each -> reply.addPairs(Mirrors.row(each)));
+        .forEach(each -> reply.addPairs(VolumeMirroring.row(each)));
     return reply
         .setDemoted(isDemoted(mirrors))
         .setGapSeconds(find(mirrors, session).getGapSeconds())
@@ -92,20 +93,21 @@ public final class Followers {
         .build();
   }
 
-  private static boolean isDemoted(Mirrors mirrors) {
+  private static boolean isDemoted(VolumeMirroring mirrors) {
     return mirrors.record().getState() == MirrorRecord.State.DEMOTED;
   }
 
   /** A demoted volume has no writers to pause. A clock that was set back delays nothing. */
-  private static long waitMs(Mirrors mirrors, SessionRecord session, long nowNs) {
+  private static long waitMs(VolumeMirroring mirrors, SessionRecord session, long nowNs) {
     Follower follower = find(mirrors, session);
-    long ageMs = nowNs / Mirrors.MILLISECOND_NS - follower.getCutMs();
+    long ageMs = nowNs / VolumeMirroring.MILLISECOND_NS - follower.getCutMs();
     return isDemoted(mirrors) || follower.getCutMs() == 0 || ageMs < 0
         ? 0
         : Math.max(0, follower.getGapSeconds() * 1000 - ageMs);
   }
 
-  static Reply checkTarget(Mirrors mirrors, SessionRecord session, MirrorCut cut, long nowNs) {
+  static Reply checkTarget(
+      VolumeMirroring mirrors, SessionRecord session, MirrorCut cut, long nowNs) {
     if (mirrors.pair(cut.getPair()).isPresent()) {
       return Replies.failure(ErrorCode.EXISTS, "there is a pair with this id already");
     }
@@ -120,26 +122,26 @@ public final class Followers {
   /** Of its older snapshots, the follower keeps one: its base, or else the newest. */
   static void onCut(KvTransaction state, SessionRecord session, SnapshotRecord made) {
     long volume = session.getVolume();
-    Mirrors mirrors = new Mirrors(state, volume);
+    VolumeMirroring mirrors = new VolumeMirroring(state, volume);
     List<SnapshotRecord> owned = owned(mirrors, session);
     Optional<SnapshotRecord> kept =
         mirrors
             .pair(made.getMirror().getBase())
             .filter(owned::contains)
-            .or(() -> Mirrors.last(owned));
+            .or(() -> VolumeMirroring.last(owned));
     owned.stream()
         .filter(each -> !each.equals(kept.orElseThrow()))
-        .forEach(each -> Mirrors.maybeRetire(state, volume, each));
-    long nowMs = made.getCreatedNs() / Mirrors.MILLISECOND_NS;
+        .forEach(each -> VolumeMirroring.maybeRetire(state, volume, each));
+    long nowMs = made.getCreatedNs() / VolumeMirroring.MILLISECOND_NS;
     Pair.Builder pair = Pair.newBuilder().setId(made.getMirror().getPair()).setTakenMs(nowMs);
     pair.setDemoted(isDemoted(mirrors)).setFollower(name(session));
     SnapshotOperations.replace(state, volume, made.toBuilder().setPair(pair).build());
     Follower.Builder follower = find(mirrors, session).toBuilder().setCutMs(nowMs);
-    Mirrors.put(state, volume, with(mirrors.record().toBuilder(), follower));
+    VolumeMirroring.put(state, volume, with(mirrors.record().toBuilder(), follower));
   }
 
   /** Also those that a restore has made unreadable. Oldest first. */
-  private static List<SnapshotRecord> owned(Mirrors mirrors, SessionRecord session) {
+  private static List<SnapshotRecord> owned(VolumeMirroring mirrors, SessionRecord session) {
     return new Catalogue(mirrors.state())
         .snapshots(mirrors.volume()).getSnapshotsList().stream()
             .filter(each -> each.getState() == SnapshotRecord.State.READY)
@@ -150,8 +152,8 @@ public final class Followers {
   /** A late report does no harm: only snapshots before the base that it names are deleted. */
   static Reply report(KvTransaction state, SessionRecord session, AskSource ask, long nowNs) {
     long volume = session.getVolume();
-    long nowMs = nowNs / Mirrors.MILLISECOND_NS;
-    Mirrors mirrors = new Mirrors(state, volume);
+    long nowMs = nowNs / VolumeMirroring.MILLISECOND_NS;
+    VolumeMirroring mirrors = new VolumeMirroring(state, volume);
     MirrorRecord.Builder record = mirrors.record().toBuilder();
     Follower.Builder follower = find(mirrors, session).toBuilder();
     if (follower.getEverySeconds() == 0) {
@@ -160,7 +162,7 @@ public final class Followers {
     follower
         .setEverySeconds(Math.max(1, Math.min(ask.getEverySeconds(), Schedules.EVERY_SECONDS_MAX)))
         .setHeardMs(nowMs)
-        .setReport(Mirrors.printable(ask.getReport()));
+        .setReport(VolumeMirroring.printable(ask.getReport()));
     mirrors
         .pair(ask.getBase())
         .ifPresent(
@@ -172,9 +174,9 @@ public final class Followers {
               }
               owned(mirrors, session).stream()
                   .filter(each -> each.getSnapshot() < base.getSnapshot())
-                  .forEach(each -> Mirrors.maybeRetire(state, volume, each));
+                  .forEach(each -> VolumeMirroring.maybeRetire(state, volume, each));
             });
-    Mirrors.put(state, volume, with(record, follower));
+    VolumeMirroring.put(state, volume, with(record, follower));
     return MirrorSessions.endFormerReaders(state, session, Replies.OK);
   }
 
@@ -184,7 +186,7 @@ public final class Followers {
     List<Follower> staying =
         record.getFollowersList().stream().filter(each -> !leaves.test(each.getName())).toList();
     record.clearFollowers().addAllFollowers(staying);
-    Mirrors.changePairs(
+    VolumeMirroring.changePairs(
         state,
         volume,
         each -> {
@@ -196,10 +198,11 @@ public final class Followers {
 
   static void onRevoked(KvTransaction state, String name) {
     for (VolumeRecord volume : new Catalogue(state).volumes()) {
-      MirrorRecord.Builder record = new Mirrors(state, volume.getVolume()).record().toBuilder();
+      MirrorRecord.Builder record =
+          new VolumeMirroring(state, volume.getVolume()).record().toBuilder();
       if (record.getFollowersList().stream().anyMatch(each -> each.getName().equals(name))) {
         dismiss(state, volume.getVolume(), record, name::equals);
-        Mirrors.put(state, volume.getVolume(), record);
+        VolumeMirroring.put(state, volume.getVolume(), record);
       }
     }
   }

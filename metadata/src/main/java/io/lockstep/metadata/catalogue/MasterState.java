@@ -75,8 +75,12 @@ public final class MasterState {
     this.sessions = new SessionOperations(identities);
     this.delegations = new DelegationOperations(namespace);
     this.volumes = new VolumeOperations(namespace);
-    this.snapshots = new SnapshotOperations(namespace);
-    this.reverts = new RevertOperations(namespace);
+    this.snapshots = new SnapshotOperations(namespace, MirrorRounds.CUTS);
+    this.reverts =
+        new RevertOperations(
+            namespace,
+            (state, volume, revert, nowNs) ->
+                new MirrorSwitches(state, volume, nowNs).onRevertEnded(revert));
     this.clones = new CloneOperations(namespace, volumes);
   }
 
@@ -121,7 +125,7 @@ public final class MasterState {
     }
     SessionRecord sender = new Catalogue(state).session(session);
     if (!MirrorSessions.mayChange(sender)) {
-      return Mirrors.NOT_PROMOTED;
+      return VolumeMirroring.NOT_PROMOTED;
     }
     Reply reply = execute(state, operation, sender.getVolume(), index);
     if (reply.getInTheWayCount() == 0) {

@@ -28,6 +28,30 @@ public final class MirrorRounds {
   private static final Reply ENDED =
       Replies.failure(ErrorCode.SESSION_ENDED, "the session of this service has ended");
 
+  static final SnapshotOperations.MirrorCuts CUTS =
+      new SnapshotOperations.MirrorCuts() {
+        @Override
+        public Reply checkCut(
+            KvTransaction state, long volume, @Nullable MirrorCut cut, long nowNs) {
+          return MirrorRounds.checkCut(new VolumeMirroring(state, volume), cut, nowNs);
+        }
+
+        @Override
+        public Reply onCut(KvTransaction state, long volume, SnapshotRecord snapshot, Reply reply) {
+          return MirrorRounds.onCut(state, volume, snapshot, reply);
+        }
+
+        @Override
+        public Reply checkWanted(KvTransaction state, long volume, MirrorCut cut) {
+          return MirrorRounds.checkWanted(new VolumeMirroring(state, volume), cut);
+        }
+
+        @Override
+        public void onReady(KvTransaction state, long volume, SnapshotRecord ready, long nowNs) {
+          MirrorRounds.onReady(state, volume, ready, nowNs);
+        }
+      };
+
   private MirrorRounds() {}
 
   static Reply note(KvTransaction state, NoteMirror note, long nowNs) {
@@ -48,7 +72,7 @@ public final class MirrorRounds {
     if (advance.getSerial() < session.getSerial()) {
       return Replies.failure(ErrorCode.CONFLICT, "a later request has overtaken this one");
     }
-    Mirrors mirrors = new Mirrors(state, session.getVolume());
+    VolumeMirroring mirrors = new VolumeMirroring(state, session.getVolume());
     MirrorRecord.Builder record = mirrors.record().toBuilder();
     if (advance.hasRound()) {
       Reply checked = checkRound(mirrors, advance.getRound());
@@ -59,7 +83,7 @@ public final class MirrorRounds {
       record.setRound(advance.getRound()).setNeedsResync(advance.getRound().getResync());
     }
     if (advance.hasReport()) {
-      record.setReport(Mirrors.printable(advance.getReport()));
+      record.setReport(VolumeMirroring.printable(advance.getReport()));
     }
     if (advance.hasCheck()) {
       record.setCheck(advance.getCheck());
@@ -70,12 +94,12 @@ public final class MirrorRounds {
         order.setDone(true).setFailure(done.getFailure()).setResult(done.getResult());
       }
     }
-    Mirrors.put(state, session.getVolume(), record);
+    VolumeMirroring.put(state, session.getVolume(), record);
     Catalogue.put(state, session.toBuilder().setSerial(advance.getSerial()).build());
     return Replies.OK;
   }
 
-  private static Reply checkRound(Mirrors mirrors, MirrorRound round) {
+  private static Reply checkRound(VolumeMirroring mirrors, MirrorRound round) {
     long target = round.getTarget().getId();
     if (target == 0 || mirrors.pair(target).isPresent()) {
       return Replies.failure(ErrorCode.CONFLICT, "the round has no target, or is committed");
@@ -93,7 +117,7 @@ public final class MirrorRounds {
   // ---- snapshots
 
   /** OK, or why the volume cannot have this snapshot now. Null = it is an ordinary one. */
-  public static Reply checkCut(Mirrors mirrors, @Nullable MirrorCut cut, long nowNs) {
+  public static Reply checkCut(VolumeMirroring mirrors, @Nullable MirrorCut cut, long nowNs) {
     if (cut == null) {
       return mirrors.isMirror() ? mirrors.refusal("have snapshots of its own") : Replies.OK;
     }
@@ -104,7 +128,7 @@ public final class MirrorRounds {
   }
 
   /** OK if the session or switch that has asked for the snapshot still waits for it. */
-  static Reply checkWanted(Mirrors mirrors, MirrorCut cut) {
+  static Reply checkWanted(VolumeMirroring mirrors, MirrorCut cut) {
     MirrorRecord record = mirrors.record();
     if (cut.getPurpose() == MirrorCut.Purpose.SAVE
         || cut.getPurpose() == MirrorCut.Purpose.NEW_BASE) {
@@ -122,7 +146,7 @@ public final class MirrorRounds {
         : Replies.failure(ErrorCode.INVALID_ARGUMENT, "no round with this target is under way");
   }
 
-  private static @Nullable SessionRecord session(Mirrors mirrors, MirrorCut cut) {
+  private static @Nullable SessionRecord session(VolumeMirroring mirrors, MirrorCut cut) {
     return new Catalogue(mirrors.state()).session(cut.getSession());
   }
 
@@ -131,7 +155,7 @@ public final class MirrorRounds {
     if (snapshot.getMirror().getPurpose() != MirrorCut.Purpose.TARGET) {
       return reply;
     }
-    SessionRecord reader = session(new Mirrors(state, volume), snapshot.getMirror());
+    SessionRecord reader = session(new VolumeMirroring(state, volume), snapshot.getMirror());
     Followers.onCut(state, reader, snapshot);
     return MirrorSessions.endFormerReaders(state, reader, reply);
   }
@@ -152,14 +176,14 @@ public final class MirrorRounds {
 
   /** Shows the pair, ends the round and prunes the history, all in one step. */
   private static void commit(KvTransaction state, long volume, SnapshotRecord made, long nowNs) {
-    Mirrors mirrors = new Mirrors(state, volume);
+    VolumeMirroring mirrors = new VolumeMirroring(state, volume);
     MirrorRecord.Builder record = mirrors.record().toBuilder();
     Pair.Builder pair = record.getRound().getTarget().toBuilder().clearFollower();
-    pair.setCommittedMs(nowNs / Mirrors.MILLISECOND_NS);
+    pair.setCommittedMs(nowNs / VolumeMirroring.MILLISECOND_NS);
     SnapshotOperations.replace(state, volume, made.toBuilder().setPair(pair).build());
     record.clearRound().clearNeedsResync().setBaseSnapshot(made.getSnapshot());
     record.getReportBuilder().clearError();
-    Mirrors.put(state, volume, record);
+    VolumeMirroring.put(state, volume, record);
     Set<String> mounted =
         new Catalogue(state)
             .sessions().stream()
@@ -168,7 +192,7 @@ public final class MirrorRounds {
                 .collect(Collectors.toSet());
     for (SnapshotRecord old : PairHistory.surplus(mirrors.history())) {
       if (!mounted.contains(old.getName())) {
-        Mirrors.maybeRetire(state, volume, old);
+        VolumeMirroring.maybeRetire(state, volume, old);
       }
     }
   }

@@ -29,7 +29,7 @@ public final class MirrorRows {
   public MirrorRows(KvReader state, long nowNs) {
     this.state = state;
     this.catalogue = new Catalogue(state);
-    this.nowMs = nowNs / Mirrors.MILLISECOND_NS;
+    this.nowMs = nowNs / VolumeMirroring.MILLISECOND_NS;
   }
 
   public List<MirrorRow> all() {
@@ -38,7 +38,7 @@ public final class MirrorRows {
       if (volume.getState() != VolumeRecord.State.LIVE || volume.hasDeletion()) {
         continue;
       }
-      MirrorRecord record = new Mirrors(state, volume.getVolume()).record();
+      MirrorRecord record = new VolumeMirroring(state, volume.getVolume()).record();
       if (record.getState() != State.WRITABLE) {
         rows.add(of(volume));
       }
@@ -62,13 +62,13 @@ public final class MirrorRows {
   }
 
   public MirrorRow withPositions(VolumeRecord volume) {
-    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    VolumeMirroring mirrors = new VolumeMirroring(state, volume.getVolume());
     MirrorRecord record = mirrors.record();
     MirrorRow.Builder row = begin(volume).setPairCount(mirrors.history().size());
     boolean needsResync = mirrors.isMirror() && mirrors.needsResync();
     row.setRecord(record.toBuilder().clearFollowers().clearRequests().setNeedsResync(needsResync));
-    Optional<SnapshotRecord> newest = Mirrors.last(mirrors.history());
-    newest.ifPresent(pair -> row.setNewest(Mirrors.row(pair)));
+    Optional<SnapshotRecord> newest = VolumeMirroring.last(mirrors.history());
+    newest.ifPresent(pair -> row.setNewest(VolumeMirroring.row(pair)));
     if (!mirrors.isMirror()) {
       return row.build();
     }

@@ -35,7 +35,7 @@ final class MirrorSessions {
   }
 
   /** The kind that the session gets. */
-  static SessionKind kind(Mirrors mirrors, OpenSession open) {
+  static SessionKind kind(VolumeMirroring mirrors, OpenSession open) {
     if (isService(open.getKind())) {
       return open.getKind();
     }
@@ -44,7 +44,7 @@ final class MirrorSessions {
         : SessionKind.MIRROR_GUEST;
   }
 
-  static Reply checkMount(Mirrors mirrors, OpenSession open) {
+  static Reply checkMount(VolumeMirroring mirrors, OpenSession open) {
     MirrorRecord record = mirrors.record();
     MirrorRecord.State state = record.getState();
     String volume = "volume '" + open.getVolume() + "' ";
@@ -69,7 +69,7 @@ final class MirrorSessions {
     if (state != MirrorRecord.State.WRITABLE && !open.getReadOnly()) {
       return mirrors.refusal("be written");
     }
-    return record.hasSwitching() ? MirrorSwitches.busy(mirrors) : Replies.OK;
+    return record.hasSwitching() ? mirrors.busy() : Replies.OK;
   }
 
   /** Refuses a second writer. The repeat of an open does not come here. */
@@ -130,7 +130,7 @@ final class MirrorSessions {
     Reply.Builder told = reply.toBuilder();
     for (SessionRecord session : new Catalogue(state).sessions()) {
       if (ends.test(session)) {
-        SessionOperations.endSession(state, session.getSession());
+        SessionRows.endSession(state, session.getSession());
         told.addEndedSessions(session.getSession());
       }
     }

@@ -42,7 +42,7 @@ public final class MirrorSwitches {
   private final KvTransaction state;
   private final Catalogue catalogue;
   private final VolumeRecord volume;
-  private final Mirrors mirrors;
+  private final VolumeMirroring mirrors;
   private final MirrorRecord.Builder record;
   private final long nowMs;
 
@@ -50,9 +50,9 @@ public final class MirrorSwitches {
     this.state = state;
     this.catalogue = new Catalogue(state);
     this.volume = catalogue.volume(volume);
-    this.mirrors = new Mirrors(state, volume);
+    this.mirrors = new VolumeMirroring(state, volume);
     this.record = mirrors.record().toBuilder();
-    this.nowMs = nowNs / Mirrors.MILLISECOND_NS;
+    this.nowMs = nowNs / VolumeMirroring.MILLISECOND_NS;
   }
 
   /** A dry run passes a transaction that is never committed. */
@@ -115,7 +115,7 @@ public final class MirrorSwitches {
                 ? record.getSettings().getSourceName().equals(settings.getSourceName())
                 : record.getSettings().getSourceVolume() == settings.getSourceVolume());
     if (record.hasSwitching() && !(sameSource && record.getState() == State.JOINING)) {
-      return busy(mirrors);
+      return mirrors.busy();
     }
     if (record.getState() == State.PAUSED && sameSource && !record.getHasOwnWork()) {
       become(State.FOLLOWING);
@@ -134,7 +134,7 @@ public final class MirrorSwitches {
     }
     record.setSettings(settings);
     if (follow.hasCredentials()) {
-      Mirrors.put(state, volume.getVolume(), follow.getCredentials());
+      VolumeMirroring.put(state, volume.getVolume(), follow.getCredentials());
     }
     // A service that runs begins again, with these settings.
     return endServices();
@@ -149,7 +149,7 @@ public final class MirrorSwitches {
     shutOutFormerMounts();
     Followers.dismiss(state, volume.getVolume(), record, follower -> true);
     record.setHasOwnWork(!empty).clearCheck().clearOrders();
-    begin(State.JOINING, Mirrors.last(common).map(SnapshotRecord::getSnapshot).orElse(0L));
+    begin(State.JOINING, VolumeMirroring.last(common).map(SnapshotRecord::getSnapshot).orElse(0L));
     record.setNeedsResync(!empty || !common.isEmpty());
   }
 
@@ -159,7 +159,7 @@ public final class MirrorSwitches {
       return Replies.failure(ErrorCode.CONFLICT, "the mirror has another certificate by now");
     }
     if (renew.hasCredentials()) {
-      Mirrors.put(state, volume.getVolume(), renew.getCredentials());
+      VolumeMirroring.put(state, volume.getVolume(), renew.getCredentials());
     }
     if (renew.getSourceMastersCount() > 0) {
       record
@@ -178,7 +178,7 @@ public final class MirrorSwitches {
           ErrorCode.INVALID_ARGUMENT, "--at and --as-is need --force, and exclude each other");
     }
     if (record.hasSwitching()) {
-      return busy(mirrors);
+      return mirrors.busy();
     }
     if (!mirrors.isMirror()) {
       return promote.getAtMs() == 0
@@ -213,8 +213,8 @@ public final class MirrorSwitches {
 
   private Optional<SnapshotRecord> choose(long atMs) {
     return atMs == 0
-        ? Mirrors.last(mirrors.history())
-        : Mirrors.last(
+        ? VolumeMirroring.last(mirrors.history())
+        : VolumeMirroring.last(
             mirrors.history().stream()
                 .filter(each -> each.getPair().getTakenMs() <= atMs)
                 .sorted(Comparator.comparingLong(each -> each.getPair().getTakenMs()))
@@ -297,14 +297,6 @@ public final class MirrorSwitches {
         ErrorCode.INVALID_ARGUMENT, "volume '" + volume.getName() + "' is no mirror");
   }
 
-  static Reply busy(Mirrors mirrors) {
-    boolean joins = mirrors.record().getState() == State.JOINING;
-    return Replies.failure(
-        ErrorCode.RESOURCE_BUSY,
-        "volume '%s' is %s: try again when that has ended"
-            .formatted(mirrors.name(), joins ? "becoming a mirror" : "being promoted"));
-  }
-
   private Reply checkUnused() {
     RevertRecord revert = catalogue.snapshots(volume.getVolume()).getRevert();
     if (Reverting.isUnderWay(revert)) {
@@ -351,7 +343,7 @@ public final class MirrorSwitches {
                 () -> stop("the snapshot to go back to was deleted"));
       }
     }
-    Mirrors.put(state, volume.getVolume(), record);
+    VolumeMirroring.put(state, volume.getVolume(), record);
   }
 
   private Optional<SnapshotRecord> revertTarget() {
@@ -396,7 +388,7 @@ public final class MirrorSwitches {
     // The other site may take writes by now, whatever it did when the pair was made.
     Pair.Builder next = pair.toBuilder().clearDemoted().setCommittedMs(nowMs);
     SnapshotOperations.replace(state, volume.getVolume(), made.toBuilder().setPair(next).build());
-    Mirrors.changePairs(
+    VolumeMirroring.changePairs(
         state,
         volume.getVolume(),
         each -> {
@@ -406,7 +398,7 @@ public final class MirrorSwitches {
         });
     if (pair.getCommittedMs() == 0) {
       // It was made for a follower, and the new base has the same tree.
-      Mirrors.maybeRetire(state, volume.getVolume(), former.orElseThrow());
+      VolumeMirroring.maybeRetire(state, volume.getVolume(), former.orElseThrow());
     }
     record.setBaseSnapshot(made.getSnapshot()).clearNeedsResync();
     finish();
@@ -442,7 +434,7 @@ public final class MirrorSwitches {
     become(State.WRITABLE);
     record.clearSettings().clearRound().clearCheck().clearOrders();
     record.clearNeedsResync().clearHasOwnWork();
-    Mirrors.forgetCredentials(state, volume.getVolume());
+    VolumeMirroring.forgetCredentials(state, volume.getVolume());
   }
 
   private void stop(String why) {
@@ -461,7 +453,7 @@ public final class MirrorSwitches {
    * So a mirror waits for an operator, and no snapshot counts as a base any more.
    */
   void onRestore() {
-    Mirrors.changePairs(state, volume.getVolume(), each -> each.getPairBuilder().clearId());
+    VolumeMirroring.changePairs(state, volume.getVolume(), each -> each.getPairBuilder().clearId());
     if (mirrors.isMirror()) {
       stop("its metadata was restored from a backup");
       record.setHasOwnWork(true);

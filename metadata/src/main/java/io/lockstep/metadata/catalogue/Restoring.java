@@ -94,7 +94,7 @@ public final class Restoring {
     EventOperations.onRestore(state, takenNs, nowNs, CLOCKS_SECONDS * SECOND_NS);
     for (SessionRecord session : catalogue.sessions()) {
       // Its mount has seen a later state of the cluster, and must begin anew.
-      SessionOperations.endSession(state, session.getSession());
+      SessionRows.endSession(state, session.getSession());
     }
     Estates.deleteIf(state, estate -> true);
     for (TokenRecord token : new Identities(state).tokens()) {

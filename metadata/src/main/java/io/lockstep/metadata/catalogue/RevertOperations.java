@@ -26,9 +26,16 @@ final class RevertOperations {
   /** The request ids of so many earlier reverts are kept, so that a late repeat changes nothing. */
   private static final int FORMER_MAX = 64;
 
-  private final Namespace namespace;
+  /** Hears of the step that ends a revert. */
+  interface EndListener {
+    void onEnded(KvTransaction state, long volume, RevertRecord revert, long nowNs);
+  }
 
-  RevertOperations(Namespace namespace) {
+  private final Namespace namespace;
+  private final EndListener listener;
+
+  RevertOperations(Namespace namespace, EndListener listener) {
+    this.listener = listener;
     this.namespace = namespace;
   }
 
@@ -56,7 +63,7 @@ final class RevertOperations {
       // this revert would begin another one if it were repeated after the end.
       return SnapshotOperations.busyWith(last);
     }
-    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    VolumeMirroring mirrors = new VolumeMirroring(state, volume.getVolume());
     if (mirrors.record().getState() != MirrorRecord.State.WRITABLE) {
       return mirrors.refusal("be reverted");
     }
@@ -103,7 +110,7 @@ final class RevertOperations {
     RevertReply next = namespace.reverting(state, step.getVolume(), all, nowNs).step(step);
     put(state, step.getVolume(), all, next.getRevert());
     if (Reverting.isUnderWay(all.getRevert()) && !Reverting.isUnderWay(next.getRevert())) {
-      new MirrorSwitches(state, step.getVolume(), nowNs).onRevertEnded(next.getRevert());
+      listener.onEnded(state, step.getVolume(), next.getRevert(), nowNs);
     }
     return Reply.newBuilder().setRevert(next).build();
   }

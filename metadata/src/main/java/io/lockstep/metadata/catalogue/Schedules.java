@@ -38,7 +38,7 @@ public final class Schedules {
       return Replies.failure(
           ErrorCode.NOT_FOUND, "there is no volume named '" + request.getVolume() + "'");
     }
-    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    VolumeMirroring mirrors = new VolumeMirroring(state, volume.getVolume());
     if (mirrors.isMirror() && request.getSchedule().getKeep() != 0) {
       return mirrors.refusal("have a schedule of snapshots");
     }

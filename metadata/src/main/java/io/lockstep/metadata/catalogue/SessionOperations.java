@@ -1,8 +1,9 @@
 package io.lockstep.metadata.catalogue;
 
+import static io.lockstep.metadata.catalogue.SessionRows.endSession;
+
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
-import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Replies;
@@ -45,7 +46,7 @@ final class SessionOperations {
     if (Replies.isOk(checked)) {
       checked = BackupOperations.checkMount(volume, open);
     }
-    Mirrors mirrors = new Mirrors(state, volume.getVolume());
+    VolumeMirroring mirrors = new VolumeMirroring(state, volume.getVolume());
     if (Replies.isOk(checked)) {
       checked = MirrorSessions.checkMount(mirrors, open);
     }
@@ -106,7 +107,7 @@ final class SessionOperations {
                 .setOrigin(session.getOrigin())
                 .setLastSequence(session.getLastSequence())
                 .setKind(session.getKind())
-                .setMirror(new Mirrors(state, volume.getVolume()).isMirror())
+                .setMirror(new VolumeMirroring(state, volume.getVolume()).isMirror())
                 .addAllSets(new Catalogue(state).configs(volume)))
         .build();
   }
@@ -170,12 +171,6 @@ final class SessionOperations {
       endSession(state, session.getSession());
     }
     return Replies.OK;
-  }
-
-  static void endSession(KvTransaction state, long session) {
-    state.delete(Keys.of(Tables.SESSION, session));
-    Answers.forget(state, session);
-    Delegations.forget(state, session);
   }
 
   /** Ends the sessions of the name in the same step, so that none outlives a change of leader. */

@@ -12,6 +12,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CutSnapshot;
 import io.lockstep.wire.message.KeptObject;
+import io.lockstep.wire.message.MirrorCut;
 import io.lockstep.wire.message.PruneSnapshot;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireSnapshot;
@@ -45,9 +46,22 @@ public final class SnapshotOperations {
 
   private static final int NAME_BYTES_MAX = 255;
 
-  private final Namespace namespace;
+  /** Lets mirroring refuse a snapshot, and act in the same step as its own ones (P51). */
+  interface MirrorCuts {
+    Reply checkCut(KvTransaction state, long volume, @Nullable MirrorCut cut, long nowNs);
 
-  SnapshotOperations(Namespace namespace) {
+    Reply onCut(KvTransaction state, long volume, SnapshotRecord snapshot, Reply reply);
+
+    Reply checkWanted(KvTransaction state, long volume, MirrorCut cut);
+
+    void onReady(KvTransaction state, long volume, SnapshotRecord ready, long nowNs);
+  }
+
+  private final Namespace namespace;
+  private final MirrorCuts mirrors;
+
+  SnapshotOperations(Namespace namespace, MirrorCuts mirrors) {
+    this.mirrors = mirrors;
     this.namespace = namespace;
   }
 
@@ -184,8 +198,7 @@ public final class SnapshotOperations {
       return refusal;
     }
     Reply allowed =
-        MirrorRounds.checkCut(
-            new Mirrors(state, cut.getVolume()), cut.hasMirror() ? cut.getMirror() : null, nowNs);
+        mirrors.checkCut(state, cut.getVolume(), cut.hasMirror() ? cut.getMirror() : null, nowNs);
     if (!Replies.isOk(allowed)) {
       return allowed;
     }
@@ -217,7 +230,7 @@ public final class SnapshotOperations {
     Catalogue.put(
         state, cut.getVolume(), all.toBuilder().addSnapshots(snapshot).setLastSlot(slot).build());
     return cut.hasMirror()
-        ? MirrorRounds.onCut(state, cut.getVolume(), snapshot, reply(snapshot))
+        ? mirrors.onCut(state, cut.getVolume(), snapshot, reply(snapshot))
         : reply(snapshot);
   }
 
@@ -260,8 +273,7 @@ public final class SnapshotOperations {
           ErrorCode.CONFLICT, "all replicas lost power before the snapshot was durable");
     }
     if (snapshot.hasMirror()) {
-      Reply wanted =
-          MirrorRounds.checkWanted(new Mirrors(state, ready.getVolume()), snapshot.getMirror());
+      Reply wanted = mirrors.checkWanted(state, ready.getVolume(), snapshot.getMirror());
       if (!Replies.isOk(wanted)) {
         return wanted;
       }
@@ -270,7 +282,7 @@ public final class SnapshotOperations {
         SnapshotSurvival.onReady(state, snapshot).toBuilder().setState(State.READY).build();
     replace(state, ready.getVolume(), made);
     if (made.hasMirror()) {
-      MirrorRounds.onReady(state, ready.getVolume(), made, nowNs);
+      mirrors.onReady(state, ready.getVolume(), made, nowNs);
     }
     return reply(made);
   }

@@ -339,7 +339,7 @@ public final class VolumeOperations {
     }
     state.delete(Keys.of(Tables.SNAPSHOTS, volume.getVolume()));
     state.delete(Keys.of(Tables.MIRROR, volume.getVolume()));
-    Mirrors.forgetCredentials(state, volume.getVolume());
+    VolumeMirroring.forgetCredentials(state, volume.getVolume());
     state.delete(Keys.of(Tables.VOLUME, volume.getVolume()));
   }
 
@@ -364,7 +364,7 @@ public final class VolumeOperations {
         .addAllSets(catalogue.configs(volume))
         .setState(Deletions.waits(volume) ? Deletions.STATE : volume.getState().name())
         .setOptions(volume.getOptions())
-        .setMirror(catalogue.isMirror(volume.getVolume()))
+        .setMirror(VolumeMirroring.isMirror(catalogue.mirror(volume.getVolume())))
         .addAllBackups(volume.getBackupsList())
         .setMissingSets(MissingSets.of(volume).size())
         .setCreatedMs(volume.getCreatedNs() / 1_000_000);

@@ -1,7 +1,7 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.metadata.catalogue.Mirrors;
+import io.lockstep.metadata.catalogue.VolumeMirroring;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
@@ -79,7 +79,7 @@ record MirrorGate(RequestHandler next, Sessions sessions) implements RequestFilt
         && ClientGate.isChange(request)
         && !request.hasReportMember()
         && !mends) {
-      return Mirrors.NOT_PROMOTED;
+      return VolumeMirroring.NOT_PROMOTED;
     }
     return Replies.OK;
   }

@@ -321,7 +321,12 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   /** Tries again where the real process would exit, and be started anew. */
   private void mount(String volume, LongUnaryOperator root) {
     OpenSession open =
-        OpenSession.newBuilder().setVolume(volume).setHost(host.name()).setPid(run).setReadOnly(readOnly).build();
+        OpenSession.newBuilder()
+            .setVolume(volume)
+            .setHost(host.name())
+            .setPid(run)
+            .setReadOnly(readOnly)
+            .build();
     if (keeper != null) {
       keeper.onProcessStarted();
       open = keeper.naming(open);

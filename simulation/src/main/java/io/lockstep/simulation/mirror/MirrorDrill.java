@@ -39,8 +39,10 @@ public final class MirrorDrill implements Part {
     // The checkers have unmounted, but the storms aim at mounts, too.
     cluster.mounts().forEach(MountNode::start);
     run.awaitHealthy();
-    sites = new TwoSites(cluster, random, run.replicas(), cluster.segmentBytes() == 0 ? 0 : 256 << 10);
-    sites.checkpointNs(run.chance().pick("checkpoints", List.of(0L, SECOND_NS / 20, 10 * SECOND_NS)));
+    sites =
+        new TwoSites(cluster, random, run.replicas(), cluster.segmentBytes() == 0 ? 0 : 256 << 10);
+    sites.checkpointNs(
+        run.chance().pick("checkpoints", List.of(0L, SECOND_NS / 20, 10 * SECOND_NS)));
     sites.run(sites.source(), sites.churn(40));
     sites.follow(run.chance().pick("rate", List.of(0L, 100_000L)));
     for (int i = 0; i < STORMS; i++) {
@@ -83,7 +85,14 @@ public final class MirrorDrill implements Part {
         service.host().pause(random.nextLong(40 * SECOND_NS));
       }
     }
-    time.at(time.nowNs() + random.nextLong(SECOND_NS / 10), "strike", () -> { if (stormy) { strike(); } });
+    time.at(
+        time.nowNs() + random.nextLong(SECOND_NS / 10),
+        "strike",
+        () -> {
+          if (stormy) {
+            strike();
+          }
+        });
   }
 
   private void between(int storm) {

@@ -91,7 +91,8 @@ public final class TreeChurn {
       case 0, 1, 2 -> write(create(directory, name));
       case 3, 4 -> vfs.makeDirectory(CALLER, directory, name, random.nextInt(010000));
       case 5 -> makeSpecial(directory, name);
-      case 6, 7 -> vfs.link(CALLER, (random.nextBoolean() ? file : one).inode.getInode(), directory, name);
+      case 6, 7 ->
+          vfs.link(CALLER, (random.nextBoolean() ? file : one).inode.getInode(), directory, name);
       case 8, 9 -> vfs.rename(CALLER, one.directory, one.name, directory, name);
       case 10 -> vfs.rename(CALLER, one.directory, one.name, other.directory, other.name, EXCHANGE);
       case 11 -> invert(any(FileType.DIRECTORY), name);
@@ -115,7 +116,8 @@ public final class TreeChurn {
   private void makeSpecial(long directory, ByteString name) throws Outcome {
     switch (random.nextInt(4)) {
       case 0 -> vfs.makeNode(CALLER, directory, name, FileType.FIFO, 0640, 0);
-      case 1 -> vfs.makeNode(CALLER, directory, name, FileType.BLOCK_DEVICE, 0600, random.nextInt(3));
+      case 1 ->
+          vfs.makeNode(CALLER, directory, name, FileType.BLOCK_DEVICE, 0600, random.nextInt(3));
       default -> vfs.symlink(CALLER, directory, name, bytes("../" + random.nextInt(3)));
     }
   }
@@ -207,7 +209,8 @@ public final class TreeChurn {
       case 4 -> vfs.removeXattr(CALLER, inode, name);
       default -> {
         ByteString kind = bytes("system.posix_acl_" + pick(List.of("access", "default")));
-        vfs.setXattr(CALLER, inode, kind, random.nextInt(4) == 0 ? ByteString.EMPTY : acl(), false, false);
+        vfs.setXattr(
+            CALLER, inode, kind, random.nextInt(4) == 0 ? ByteString.EMPTY : acl(), false, false);
       }
     }
   }

@@ -76,7 +76,9 @@ public final class TwoSites {
       create.getOptionsBuilder().setAcl(true);
       if (segmentBytes > 0) {
         // The pieces of the two sites end at different offsets.
-        create.getOptionsBuilder().setSegmentBytes(name.equals(source) ? segmentBytes : 2 * segmentBytes);
+        create
+            .getOptionsBuilder()
+            .setSegmentBytes(name.equals(source) ? segmentBytes : 2 * segmentBytes);
       }
       command(Request.newBuilder().setCreateVolume(create));
     }
@@ -235,7 +237,8 @@ public final class TwoSites {
         .setSourceName(source)
         .setEverySeconds(EVERY_SECONDS)
         .setBytesPerSecond(bytesPerSecond);
-    snapshots(source).forEach(each -> change.getFollowBuilder().addSourcePairs(each.getPair().getId()));
+    snapshots(source)
+        .forEach(each -> change.getFollowBuilder().addSourcePairs(each.getPair().getId()));
     change(mirror, change);
     awaitState(MirrorRecord.State.FOLLOWING);
     start(service(0));
@@ -274,7 +277,9 @@ public final class TwoSites {
       order(kind);
       failure = await(kind).getFailure();
       Check.that(
-          row().getRecord().getCheck().getDifference().isEmpty(), "P51 the check says: %s", failure);
+          row().getRecord().getCheck().getDifference().isEmpty(),
+          "P51 the check says: %s",
+          failure);
       if (failure.isEmpty()) {
         return;
       }
@@ -290,7 +295,9 @@ public final class TwoSites {
     cluster.await(
         "the revert",
         600,
-        () -> !Reverting.isUnderWay(cluster.masters().catalogue(all -> all.snapshots(id)).getRevert()));
+        () ->
+            !Reverting.isUnderWay(
+                cluster.masters().catalogue(all -> all.snapshots(id)).getRevert()));
   }
 
   public void snapshotSource(String name) {
@@ -303,7 +310,8 @@ public final class TwoSites {
     mayResync = true;
     for (SnapshotRecord each : snapshots(source)) {
       if (each.hasPair()) {
-        DeleteSnapshot.Builder delete = DeleteSnapshot.newBuilder().setVolume(source).setForce(true);
+        DeleteSnapshot.Builder delete =
+            DeleteSnapshot.newBuilder().setVolume(source).setForce(true);
         command(Request.newBuilder().setDeleteSnapshot(delete.setName(each.getName())));
       }
     }

@@ -69,12 +69,14 @@ public record WholeImage(SortedMap<String, String> byPath) {
           case SYMLINK -> vfs.readLink(inode).toStringUtf8();
           default -> file.getRdev();
         };
-    String owner = Integer.toOctalString(file.getMode()) + " " + file.getUid() + ":" + file.getGid();
+    String owner =
+        Integer.toOctalString(file.getMode()) + " " + file.getUid() + ":" + file.getGid();
     String time = file.getMtime().getSeconds() + "." + file.getMtime().getNanos();
     byPath.put(
         path,
         "%s %s, links %d, flags %d, mtime %s, %s, %s"
-            .formatted(file.getType(), owner, file.getNlink(), file.getFlags(), time, xattrs, content));
+            .formatted(
+                file.getType(), owner, file.getNlink(), file.getFlags(), time, xattrs, content));
     if (file.getType() == FileType.DIRECTORY) {
       for (ByteString name : names(vfs, inode)) {
         String shown = name.toString(StandardCharsets.ISO_8859_1);

@@ -9,8 +9,9 @@ import io.lockstep.wire.message.MirrorRow;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.EnumSet;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.LongStream;
@@ -145,8 +146,8 @@ class MirrorFuzzTest {
     private final MirrorStage stage;
     private final Crashes crashes;
     private final Random random;
-    private final Set<Object> reached = new HashSet<>();
-    private int allowed;
+    private final Map<Object, Integer> tries = new HashMap<>();
+
     private int left = 1;
     private int count;
 
@@ -177,13 +178,19 @@ class MirrorFuzzTest {
     private void strike() {
       count++;
       MirrorRow row = stage.sites.row();
+      // A crash between a commit and the end of its order causes another round.
       Object now =
           List.of(
-              stage.position().toBuilder().clearDoneBytes().clearDoneFiles().build(),
+              stage.position().toBuilder().clearDoneBytes().clearDoneFiles().clearStaging().build(),
               row.getRecord().getCheck().getPosition(),
               row.getRecord().getOrdersList());
-      allowed = reached.add(now) ? 1 : allowed + 1;
-      stage.cluster.time().note("test", "crash " + count + " in " + stage.position().getPhase() + ", next after " + allowed);
+      int allowed = tries.merge(now, 1, Integer::sum);
+      stage
+          .cluster
+          .time()
+          .note(
+              "test",
+              "crash " + count + " in " + stage.position().getPhase() + ", next after " + allowed);
       left = crashes == Crashes.AFTER_EACH ? allowed : 1 + random.nextInt(80 * allowed);
       int blow = crashes == Crashes.AFTER_EACH ? 0 : random.nextInt(3);
       if (blow != 0) {

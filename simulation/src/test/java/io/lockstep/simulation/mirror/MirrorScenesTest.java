@@ -94,7 +94,8 @@ class MirrorScenesTest {
     sites.service(0).host().crash();
     SnapshotRecord target = sites.snapshots(sites.source()).get(1);
     DeleteSnapshot.Builder delete = DeleteSnapshot.newBuilder().setVolume(sites.source());
-    sites.command(Request.newBuilder().setDeleteSnapshot(delete.setName(target.getName()).setForce(true)));
+    sites.command(
+        Request.newBuilder().setDeleteSnapshot(delete.setName(target.getName()).setForce(true)));
     sites.run(sites.source(), vfs -> vfs.unlink(CALLER, vfs.options().root(), bytes("image")));
     sites.allowResync();
     sites.start(sites.service(0));
@@ -170,7 +171,8 @@ class MirrorScenesTest {
     stage.restartService();
     SlowLink link = new SlowLink(stage);
     sites.order(MirrorOrder.Kind.RESYNC);
-    stage.cluster.await("a sweep", 60, () -> stage.position().hasSweep() && stage.position().getLevelsCount() == 2);
+    stage.cluster.await(
+        "a sweep", 60, () -> stage.position().hasSweep() && stage.position().getLevelsCount() == 2);
     stage.restartService();
     sites.judge();
     assertThat(link.sizeBytes).isLessThan(3L * MIB);
@@ -233,7 +235,9 @@ class MirrorScenesTest {
   void checkFindsAWrongCopyAndResyncMendsIt(Lie lie) {
     copyWith(lie);
     sites.order(MirrorOrder.Kind.CHECK);
-    assertThat(sites.await(MirrorOrder.Kind.CHECK).getFailure()).startsWith("/").contains(lie.verdict);
+    assertThat(sites.await(MirrorOrder.Kind.CHECK).getFailure())
+        .startsWith("/")
+        .contains(lie.verdict);
     sites.complete(MirrorOrder.Kind.RESYNC);
     sites.judge();
     sites.complete(MirrorOrder.Kind.CHECK);

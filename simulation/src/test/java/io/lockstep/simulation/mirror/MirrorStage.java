@@ -50,7 +50,9 @@ final class MirrorStage implements AutoCloseable {
                       public void onRequest(Request request, Payload payload, Responder responder) {
                         boolean service = responder.peer().address().startsWith("mirror");
                         handler.onRequest(
-                            request, payload, service ? tap.onRequest(request, responder) : responder);
+                            request,
+                            payload,
+                            service ? tap.onRequest(request, responder) : responder);
                       }
 
                       @Override

@@ -74,7 +74,8 @@ class RoundMutantsTest {
   void positionIsLoggedWithoutASync() {
     assertThat(
             patch("Rounds", "sites.mirror().vfs().syncFilesystem();", "")
-                .assertCaughtBy(() -> scene(MirrorScenesTest::positionPassesNoBytesThatAPowerCutLoses)))
+                .assertCaughtBy(
+                    () -> scene(MirrorScenesTest::positionPassesNoBytesThatAPowerCutLoses)))
         .contains("P51 pair");
   }
 
@@ -82,8 +83,12 @@ class RoundMutantsTest {
   @Tag("soak")
   void positionPassesRunningTasks() {
     assertThat(
-            patch("Checkpoints", "crew.finish();", "if (position.getOffset() == 0) crew.finish();")
-                .assertCaughtBy(() -> scene(MirrorScenesTest::positionPassesNoBytesThatAPowerCutLoses)))
+            patch(
+                    "WalkCheckpoints",
+                    "crew.finish();",
+                    "if (position.getOffset() == 0) crew.finish();")
+                .assertCaughtBy(
+                    () -> scene(MirrorScenesTest::positionPassesNoBytesThatAPowerCutLoses)))
         .contains("P51 pair");
   }
 
@@ -93,7 +98,8 @@ class RoundMutantsTest {
             "Round",
             "base.source.number(before.getInode())",
             "before.getInode() == after.getInode() ? base.source.number(before.getInode()) : 0")
-        .assertCaughtBy(() -> cost(MirrorCostsTest::imageThatARevertHasRenumberedCostsOnlyItsChanges));
+        .assertCaughtBy(
+            () -> cost(MirrorCostsTest::imageThatARevertHasRenumberedCostsOnlyItsChanges));
   }
 
   @Test

@@ -45,7 +45,8 @@ final class SlowLink implements MirrorStage.Tap {
         (reply, payload) -> {
           long frame = reply.getSerializedSize() + payload.sizeBytes();
           sizeBytes += frame + request.getSerializedSize();
-          freeNs = Math.max(freeNs, time.nowNs()) + frame * MirrorStage.SECOND_NS / BYTES_PER_SECOND;
+          freeNs =
+              Math.max(freeNs, time.nowNs()) + frame * MirrorStage.SECOND_NS / BYTES_PER_SECOND;
           queueNsMax = Math.max(queueNsMax, freeNs - time.nowNs());
           lastNs = read == 1 ? freeNs + DELAY_NS : lastNs;
           time.at(

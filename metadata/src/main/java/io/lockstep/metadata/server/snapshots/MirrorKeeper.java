@@ -5,8 +5,8 @@ import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Followers;
 import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.metadata.catalogue.MirrorSwitches;
-import io.lockstep.metadata.catalogue.Mirrors;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
+import io.lockstep.metadata.catalogue.VolumeMirroring;
 import io.lockstep.metadata.kv.KvOverlay;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.namespace.Namespace;
@@ -78,7 +78,7 @@ public final class MirrorKeeper {
         state -> {
           VolumeRecord volume = new Catalogue(state).volume(asked.getCredentialsOf());
           if (volume != null) {
-            reply.setCredentials(new Mirrors(state, volume.getVolume()).credentials());
+            reply.setCredentials(new VolumeMirroring(state, volume.getVolume()).credentials());
           }
           return Reply.newBuilder().setMirrors(reply).build();
         });
@@ -140,7 +140,7 @@ public final class MirrorKeeper {
   private void commit(SessionRecord session, long pair, Consumer<Reply> then) {
     Function<KvReader, Reply> committed =
         state ->
-            new Mirrors(state, session.getVolume()).isCommitted(pair)
+            new VolumeMirroring(state, session.getVolume()).isCommitted(pair)
                 ? Replies.OK
                 : Replies.failure(ErrorCode.CONFLICT, "the round is not committed");
     if (Replies.isOk(read(committed))) {
@@ -253,7 +253,7 @@ public final class MirrorKeeper {
       String name = SnapshotScheduler.TIME.format(Instant.ofEpochMilli(takenMs));
       maybeSwitch(volume, record, Purpose.NEW_BASE, name);
     }
-    return Mirrors.isMirror(record);
+    return VolumeMirroring.isMirror(record);
   }
 
   private void maybeSwitch(long volume, MirrorRecord record, Purpose purpose, String name) {
@@ -313,7 +313,7 @@ public final class MirrorKeeper {
 
   private MirrorRecord record(long volume) {
     return Objects.requireNonNullElse(
-        context.read(state -> new Mirrors(state, volume).record()),
+        context.read(state -> new VolumeMirroring(state, volume).record()),
         MirrorRecord.getDefaultInstance());
   }
 }

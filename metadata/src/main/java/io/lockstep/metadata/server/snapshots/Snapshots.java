@@ -6,9 +6,9 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.MirrorRounds;
-import io.lockstep.metadata.catalogue.Mirrors;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.metadata.catalogue.UndoSnapshots;
+import io.lockstep.metadata.catalogue.VolumeMirroring;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.DelegationRecalls;
 import io.lockstep.metadata.server.sets.ReplicaSets;
@@ -187,7 +187,7 @@ public final class Snapshots {
       then.accept(Replies.failure(ErrorCode.BUSY, "the snapshot is still being made"));
     } else {
       Reply checked =
-          ports.read(state -> new Mirrors(state, volume.getVolume()).checkDelete(found));
+          ports.read(state -> new VolumeMirroring(state, volume.getVolume()).checkDelete(found));
       if (request.getForce() || checked == null || Replies.isOk(checked)) {
         retire(volume.getVolume(), found.getSnapshot(), then);
       } else {
@@ -320,7 +320,7 @@ public final class Snapshots {
         ports.read(
             state ->
                 MirrorRounds.checkCut(
-                    new Mirrors(state, volume.getVolume()), mirror, ports.wallTimeNs()));
+                    new VolumeMirroring(state, volume.getVolume()), mirror, ports.wallTimeNs()));
     if (allowed != null && !Replies.isOk(allowed)) {
       return allowed;
     }

@@ -23,7 +23,7 @@ import java.util.function.Consumer;
  * pairs, and the credentials for its source. Those have a row of their own, so that no listing can
  * show them by mistake. Immutable.
  */
-public record Mirrors(KvReader state, long volume) {
+public record VolumeMirroring(KvReader state, long volume) {
   /** The answer to a change in a session that may only read. */
   public static final Reply NOT_PROMOTED =
       Replies.failure(
@@ -37,9 +37,7 @@ public record Mirrors(KvReader state, long volume) {
 
   /** Of a volume that has never taken part in mirroring, the default instance. */
   public MirrorRecord record() {
-    MirrorRecord record =
-        Catalogue.read(MirrorRecord.parser(), state.get(Keys.of(Tables.MIRROR, volume)));
-    return record == null ? MirrorRecord.getDefaultInstance() : record;
+    return new Catalogue(state).mirror(volume);
   }
 
   public MirrorCredentials credentials() {
@@ -176,5 +174,14 @@ public record Mirrors(KvReader state, long volume) {
     SnapshotOperations.retire(
         state,
         RetireSnapshot.newBuilder().setVolume(volume).setSnapshot(snapshot.getSnapshot()).build());
+  }
+
+  /** The answer to what must wait until a switch has ended. */
+  Reply busy() {
+    boolean joins = record().getState() == MirrorRecord.State.JOINING;
+    return Replies.failure(
+        ErrorCode.RESOURCE_BUSY,
+        "volume '%s' is %s: try again when that has ended"
+            .formatted(name(), joins ? "becoming a mirror" : "being promoted"));
   }
 }

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * before a position has succeeded by then. Confined to the walking thread, but any thread may
  * count.
  */
-final class Checkpoints {
+final class WalkCheckpoints {
   /** Makes a position last. */
   interface Recorder {
     void record(MirrorPosition position) throws Outcome;
@@ -25,7 +25,8 @@ final class Checkpoints {
   private MirrorPosition last;
   private long lastNs;
 
-  Checkpoints(Crew crew, Clock clock, long intervalNs, MirrorPosition start, Recorder recorder) {
+  WalkCheckpoints(
+      Crew crew, Clock clock, long intervalNs, MirrorPosition start, Recorder recorder) {
     this.crew = crew;
     this.clock = clock;
     this.intervalNs = intervalNs;
