@@ -77,13 +77,11 @@ class MirrorFaultsIT {
   @AfterEach
   void deleteVolumes() throws Exception {
     machines.mend();
+    b.types("rm -f ~/disk/filler");
     for (Operator site : List.of(b, a)) {
-      site.tries("rm -f ~/disk/filler; lockstep cluster start; lockstep umount --force ~/files");
-    }
-    b.tries("lockstep mirror pause " + volume);
-    a.tries("lockstep client revoke b-" + volume);
-    for (Operator site : List.of(b, a)) {
+      site.tries("lockstep umount ~/files");
       site.tries("lockstep volume delete --force --now " + volume);
+      assertThat(site.types("lockstep mirror status --output json").json()).isEmpty();
     }
   }
 
@@ -235,7 +233,7 @@ class MirrorFaultsIT {
       Await.untilAsserted(
           () ->
               assertThat(site.types("lockstep events").out())
-                  .containsPattern("mirror-late.*" + volume));
+                  .containsPattern("warning .*" + volume + " is .* behind"));
       assertThat(site.types("curl -s --noproxy '*' 127.0.0.1:9400/metrics").out())
           .containsPattern("lockstep_mirror_lag_seconds\\{.*" + volume + ".*} [1-9]\\d")
           .containsPattern("lockstep_mirror_late\\{.*" + volume + ".*} 1");
@@ -273,7 +271,9 @@ class MirrorFaultsIT {
     awaitEqual();
 
     refuses(b, "touch ~/files/latest/new", "Read-only");
-    refuses(b, "mkdir -p ~/other; lockstep mount $v ~/other -o rw", "promote");
+    assertThat(at(b, "lockstep umount ~/files && lockstep mount $v ~/files -o rw").err())
+        .contains("promote");
+    refuses(b, "touch ~/files/new", "Read-only");
     refuses(b, "lockstep snapshot create $v mine", "promote");
     refuses(b, "lockstep mirror promote $v", "still takes writes", "demote");
     refuses(b, "lockstep mirror demote $v", volume);

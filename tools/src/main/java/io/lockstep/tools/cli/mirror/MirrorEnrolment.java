@@ -44,7 +44,10 @@ record MirrorEnrolment(JoinToken token) {
         SecretFile.read(cluster.secretFile()).proofKey(), token.getAuthority().toByteArray());
   }
 
-  Source enrol(List<String> masters) throws IOException, Outcome {
+  /**
+   * @param follows whether the volume is a mirror already, so that the token may be its own
+   */
+  Source enrol(List<String> masters, boolean follows) throws IOException, Outcome, UserError {
     boolean repeated = Files.exists(pending());
     KeyRequest key = repeated ? KeyRequest.of(Files.readAllBytes(pending())) : KeyRequest.create();
     if (!repeated) {
@@ -63,11 +66,26 @@ record MirrorEnrolment(JoinToken token) {
       return new Source(
           masters, token.getMirrorOf(), key.with(connection.ask(request, ASK_NS).getCertificate()));
     } catch (Outcome e) {
-      if (!repeated && e.code().advice() != ErrorCode.Advice.RETRY) {
+      if (e.code() != ErrorCode.UNAUTHENTICATED) {
+        throw refusal(e);
+      }
+      if (!repeated) {
         end();
       }
-      throw e;
+      // The source's own advice, behind the colon, is for machines that join.
+      throw UserError.failed(
+          "nothing was changed, because the source refuses: %s; %sfor a new token, on a server of the source: lockstep client add NAME --mirror %s",
+          e.getMessage().replaceFirst(": .*", ""),
+          follows ? "this volume is a mirror already, and may need no token; " : "",
+          token.getMirrorOf());
     }
+  }
+
+  static UserError refusal(Outcome e) {
+    return UserError.failed(
+        "nothing was changed, because the source %s: %s",
+        e.code().advice() == ErrorCode.Advice.RETRY ? "does not answer" : "refuses",
+        e.getMessage());
   }
 
   void end() throws IOException {

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli.mirror;
 
-import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
@@ -219,16 +218,7 @@ final class MirrorFollowCommand implements Callable<Integer> {
       mirror.change(
           ChangeMirror.newBuilder().setDryRun(true).setFollow(follow.setSettings(settings)));
     }
-    Source source;
-    try {
-      source = enrolment.enrol(settings.getSourceMastersList());
-    } catch (Outcome e) {
-      throw refusal(
-          e,
-          follows
-              ? "; if " + volume.text() + " follows this source already, leave the token out"
-              : "");
-    }
+    Source source = enrolment.enrol(settings.getSourceMastersList(), follows);
     Source.Answer answer = ask(source);
     settings
         .setSourceCluster(answer.session().getCluster())
@@ -251,16 +241,8 @@ final class MirrorFollowCommand implements Callable<Integer> {
     try {
       return source.ask(MountRecord.hostName());
     } catch (Outcome e) {
-      throw refusal(e, "");
+      throw MirrorEnrolment.refusal(e);
     }
-  }
-
-  /** The source's words may advise commands, which are for the source. */
-  private static UserError refusal(Outcome e, String more) {
-    return e.code().advice() == ErrorCode.Advice.RETRY
-        ? UserError.failed(
-            "nothing was changed, because the source does not answer: %s", e.getMessage())
-        : UserError.failed("nothing was changed; on the source, %s%s", e.getMessage(), more);
   }
 
   private static List<Long> pairs(Source.Answer answer) {
