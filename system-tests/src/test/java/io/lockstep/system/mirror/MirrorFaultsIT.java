@@ -294,6 +294,22 @@ class MirrorFaultsIT {
   }
 
   @Test
+  void mirrorCanBeCheckedAndBackedUp() throws Exception {
+    follow("");
+
+    at(b, "lockstep volume check $v");
+    at(
+        b,
+        """
+        set -e; cd; (umask 077; echo secret >password)
+        printf '%s\\n' "volume: $v" "to: $HOME/backups" "password-file: $HOME/password" "every: 1d" >job.yaml
+        lockstep backup run job.yaml
+        lockstep backup restore $v --from ~/backups --password-file password --path link --into ~/one
+        cmp /usr/share/common-licenses/BSD ~/one/link
+        """);
+  }
+
+  @Test
   void historyOutlivesAnEmptiedSource() throws Exception {
     follow("");
     String whole = tree(a, "");

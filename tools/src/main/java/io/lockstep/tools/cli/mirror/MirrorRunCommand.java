@@ -24,7 +24,7 @@ import picocli.CommandLine.Mixin;
       "The service copies all mirrors of this cluster. The command mirror follow starts it for"
           + " you. If several servers run it, one copies each volume, and the others stand by."
     },
-    footer = {"", "Example: lockstep mirror run --master 10.0.1.1 --secret-file /srv/secret"})
+    footer = {"", "Example: lockstep mirror run --log-file /var/log/mirror.log"})
 public final class MirrorRunCommand implements Callable<Integer> {
   @Mixin private ClusterOptions cluster;
   @Mixin private ProcessOptions process;
