@@ -13,7 +13,7 @@ import io.lockstep.wire.message.MirrorRecord;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SessionReply;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -77,7 +77,7 @@ public final class MirrorWorker {
   private final Threads threads;
   private final Options options;
   private final CompletableFuture<Void> stopped = new CompletableFuture<>();
-  private final Map<MasterSession, MountClient> clients = new IdentityHashMap<>();
+  private final Map<MasterSession, MountClient> clients = new HashMap<>();
   private final LinkPacer link;
   private final MirrorBooks books;
 

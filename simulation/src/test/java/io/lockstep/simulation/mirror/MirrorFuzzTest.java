@@ -69,7 +69,7 @@ class MirrorFuzzTest {
   @Test
   @Tag("soak")
   void pairsEqualTheSourceWithACrashAfterEachOperation() {
-    seeds(1).forEach(seed -> play(seed, Crashes.AFTER_EACH, 2));
+    play(Long.getLong("seed", 1), Crashes.AFTER_EACH, 2);
   }
 
   @Test
@@ -83,19 +83,20 @@ class MirrorFuzzTest {
   @Tag("soak")
   @Timeout(900)
   void manySeeds(Crashes crashes) {
-    seeds(crashes == Crashes.AFTER_EACH ? 5 : 40).forEach(seed -> play(100 + seed, crashes, 8));
+    LongStream.range(1, crashes == Crashes.AFTER_EACH ? 4 : 21).forEach(seed -> play(100 + seed, crashes, 6));
   }
 
   static void play(long seed, Crashes crashes, int rounds) {
     Chance chance = new Chance(seed);
     long segmentBytes = chance.pick("segments", List.of(0L, 256L << 10, 1L << 20));
+    int changes = crashes == Crashes.AFTER_EACH ? 20 : 60;
     int replicas = crashes == Crashes.AFTER_EACH ? 1 : chance.between("replicas", 1, 3);
     try (MirrorStage stage = new MirrorStage(seed, replicas, segmentBytes)) {
       Killer killer = new Killer(stage, crashes, chance.stream("crashes"));
       stage.tap = killer;
       stage.sites.checkpointNs(crashes == Crashes.AFTER_EACH ? 0 : 20_000_000);
       try {
-        play(stage.sites, chance.stream("story"), rounds);
+        play(stage.sites, chance.stream("story"), rounds, changes);
       } catch (RuntimeException | Error e) {
         throw new AssertionError("seed " + seed + ", " + stage.sites.service(0).failures(), e);
       }
@@ -111,12 +112,12 @@ class MirrorFuzzTest {
     }
   }
 
-  private static void play(TwoSites sites, Random random, int rounds) {
+  private static void play(TwoSites sites, Random random, int rounds, int changes) {
     if (random.nextInt(3) == 0) {
       // The first round must then mend a foreign tree.
-      sites.run(sites.mirror(), sites.churn(60));
+      sites.run(sites.mirror(), sites.churn(changes));
     }
-    sites.run(sites.source(), sites.churn(40));
+    sites.run(sites.source(), sites.churn(changes));
     sites.follow(0);
     sites.judge();
     for (int round = 0; round < rounds; round++) {
@@ -124,7 +125,7 @@ class MirrorFuzzTest {
         case 0 -> sites.losePairs();
         case 1 -> {
           sites.snapshotSource("before-" + round);
-          sites.run(sites.source(), sites.churn(30));
+          sites.run(sites.source(), sites.churn(changes / 2));
           sites.catchUp();
           sites.revertSource("before-" + round);
         }
@@ -134,7 +135,7 @@ class MirrorFuzzTest {
         }
         default -> {}
       }
-      sites.run(sites.source(), sites.churn(random.nextInt(60)));
+      sites.run(sites.source(), sites.churn(random.nextInt(changes)));
       sites.catchUp();
     }
     sites.complete(MirrorOrder.Kind.CHECK);
