@@ -66,6 +66,10 @@ public final class MirrorDrill implements Part {
     run.awaitHealthy();
     sites.start(sites.service(0));
     sites.awaitProgram();
+    if (!sites.await(MirrorOrder.Kind.ROUND).getFailure().isEmpty()) {
+      // The storm may have prevented the round that replaces a lost base.
+      sites.complete(MirrorOrder.Kind.ROUND);
+    }
     sites.judge();
   }
 

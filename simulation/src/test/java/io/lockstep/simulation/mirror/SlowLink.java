@@ -43,7 +43,7 @@ final class SlowLink implements MirrorStage.Tap {
     firstNs = firstNs == 0 && read == 1 ? time.nowNs() : firstNs;
     return responder.through(
         (reply, payload) -> {
-          long frame = reply.getSerializedSize() + payload.sizeBytes();
+          long frame = (long) reply.getSerializedSize() + payload.sizeBytes();
           sizeBytes += frame + request.getSerializedSize();
           freeNs =
               Math.max(freeNs, time.nowNs()) + frame * MirrorStage.SECOND_NS / BYTES_PER_SECOND;
