@@ -83,7 +83,8 @@ class MirrorFuzzTest {
   @Tag("soak")
   @Timeout(900)
   void manySeeds(Crashes crashes) {
-    LongStream.range(1, crashes == Crashes.AFTER_EACH ? 4 : 21).forEach(seed -> play(100 + seed, crashes, 6));
+    LongStream.range(1, crashes == Crashes.AFTER_EACH ? 4 : 21)
+        .forEach(seed -> play(100 + seed, crashes, 6));
   }
 
   static void play(long seed, Crashes crashes, int rounds) {

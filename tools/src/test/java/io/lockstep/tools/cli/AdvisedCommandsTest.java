@@ -35,7 +35,15 @@ import picocli.CommandLine.Model.CommandSpec;
 class AdvisedCommandsTest {
   private static final List<String> MODULES =
       List.of(
-          "core", "wire", "replication", "storage", "lockd", "metadata", "fs", "mirror", "tools",
+          "core",
+          "wire",
+          "replication",
+          "storage",
+          "lockd",
+          "metadata",
+          "fs",
+          "mirror",
+          "tools",
           "console");
   private static final String LITERAL = "\"(?:[^\"\\\\\n]++|\\\\.)*+\"";
   private static final String VALUE =
