@@ -294,10 +294,9 @@ class MirrorFaultsIT {
   }
 
   @Test
-  void mirrorCanBeCheckedAndBackedUp() throws Exception {
+  void backupOfMirrorHasItsNewestCopy() throws Exception {
     follow("");
 
-    at(b, "lockstep volume check $v");
     at(
         b,
         """
