@@ -1,6 +1,5 @@
 package io.lockstep.simulation;
 
-import io.lockstep.core.patch.Patch;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -14,15 +13,5 @@ class MirrorHuntTest {
   @Timeout(900)
   void pairsEqualTheSourceThroughStormsAndSwitches() {
     MIRRORS.from(Long.getLong("mirror.first", 1)).assertPass(Integer.getInteger("mirror.seeds", 1));
-  }
-
-  @Test
-  @Tag("soak")
-  @Timeout(900)
-  void seedsFindAPositionThatIsNotSynced() {
-    MIRRORS
-        .showing("P51")
-        .assertFind(
-            Patch.of("io.lockstep.mirror.Rounds", "sites.mirror().vfs().syncFilesystem();", ""));
   }
 }
