@@ -133,8 +133,8 @@ class ReturnTest {
           Scene.CLEARED.catches(
               "clear leaves an estate",
               "metadata.catalogue.Estates",
-              "if (!order.getEnds())",
-              "if (true)"),
+              "if (!order.getEnds() &&",
+              "if ("),
           Scene.RESTORED.catches(
               "restore keeps estates",
               "metadata.catalogue.Restoring",
