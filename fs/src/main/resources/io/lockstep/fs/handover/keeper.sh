@@ -64,7 +64,9 @@ printf lockstep-keeper >"/proc/$$/comm"
 
 while read -rt "$tick_s" -u "$silence"; listen; [[ -z $ending ]]; do
   now=$((now + 1))
-  if [[ -n $successor ]] && { ! lives "$successor" || ((now - started_at > ticks_max)); }; then dismiss; fi
+  if [[ -n $successor ]] && ! lives "$successor"; then dismiss; fi
+  # Once the server has given way, even a slow successor is further than a new one would be.
+  if lives "$server" && ((now - started_at > ticks_max)); then dismiss; fi
   if lives "$server"; then
     served_at=$now
     ((now < steady_at)) || starts=0

@@ -33,6 +33,19 @@ class KeeperScriptTest {
     assertThat(run(mutant, program.formatted(100), directory)).isEmpty();
   }
 
+  /** Here the successor seems to have needed 100 s for its start when the server ends. */
+  @Test
+  void sparesASlowSuccessorOnceTheServerHasGivenWay(@TempDir Path directory) throws Exception {
+    String script =
+        script()
+            .replace("starts_max=3", "starts_max=1")
+            .replace("=$1 started_at=$now", "=$1 started_at=-1000");
+    String program = "sh\t-c\tsleep %s; echo lived";
+    assertThat(run(script, program.formatted("0.5"), directory)).containsExactly("lived");
+    String mutant = script.replace("lives \"$server\" && ((now", "((now");
+    assertThat(run(mutant, program.formatted("2"), directory)).isEmpty();
+  }
+
   private static String script() throws IOException {
     try (InputStream in = Keeper.class.getResourceAsStream("keeper.sh")) {
       return new String(in.readAllBytes(), StandardCharsets.UTF_8);
