@@ -131,7 +131,11 @@ public final class TreeWork implements Application.Work {
         doubt(
             build,
             "cannot be read after the faults: " + e.code() + " " + e.getMessage(),
-            () -> false);
+            () ->
+                e.code() == ErrorCode.NOT_FOUND
+                    && build.madeBehind
+                    && build.synced == 0
+                    && build.mayHaveLostNames());
       }
     }
   }
@@ -164,8 +168,10 @@ public final class TreeWork implements Application.Work {
     String name = "tree" + ++board.named;
     long session = app.mount.session();
     long parent = board.shared[app.chance.nextInt(board.shared.length)];
+    long beginNs = vfs.clock().nowNs();
     long directory = vfs.makeDirectory(CALLER, parent, Application.bytes(name), 0755).getInode();
     TreeBuild build = new TreeBuild(name, directory, app.mount, session, app.chance);
+    build.madeBehind = vfs.clock().nowNs() == beginNs;
     board.builds.add(build);
     Files.Created open = null;
     try {
