@@ -479,7 +479,7 @@ final class InodeLeases {
       }
       head = queue.peekFirst();
     }
-    if (head != null && isHeldBack(head)) {
+    if (head != null && isHeldBack(head) && !awaitsReclaimed(head)) {
       if (!isFrozen(head)) {
         keeping.maybeAsk(head.set, nowNs);
       }
@@ -492,6 +492,11 @@ final class InodeLeases {
   /** Whether this writer waits because of a snapshot, whatever others hold. */
   private boolean isHeldBack(Waiter waiter) {
     return waiter.writesFile() && (isFrozen(waiter) || keeping.isNeeded(waiter.set));
+  }
+
+  /** The bytes are kept only while nobody can write, so a reclaimed lease has to end first. */
+  private boolean awaitsReclaimed(Waiter waiter) {
+    return state == State.EXCLUSIVE && isHeldBack(waiter) && !isFrozen(waiter);
   }
 
   /** A freeze may wait for a file whose holder needs a segment to finish its call (P26). */
@@ -577,6 +582,9 @@ final class InodeLeases {
     }
     boolean exclusive = waiter.mode == LeaseMode.EXCLUSIVE;
     hold(waiter, exclusive ? book.nextToken() : Token.NONE, nowNs);
+    if (exclusive && waiter.set != 0) {
+      keeping.onGranted(waiter.set);
+    }
     emitGrant(holders.get(waiter.session));
   }
 
@@ -589,7 +597,6 @@ final class InodeLeases {
     boolean exclusive = waiter.mode == LeaseMode.EXCLUSIVE;
     become(exclusive ? State.EXCLUSIVE : State.SHARED, "granted " + lease);
     if (exclusive && waiter.set != 0) {
-      keeping.onHeld(waiter.set);
       book.emit(new LeaseEffect.SizeOwner(inode, waiter.session));
     }
   }
@@ -611,7 +618,7 @@ final class InodeLeases {
     }
     recalling = due;
     for (Lease held : holders.values()) {
-      boolean conflicts = head != null && conflicts(held, head);
+      boolean conflicts = head != null && (conflicts(held, head) || awaitsReclaimed(head));
       if (!conflicts && !frozen && !held.tainted) {
         held.forgetRecall();
         continue;

@@ -55,8 +55,11 @@ final class KeepFirst {
     book.emit(new LeaseEffect.AskKeep(inode, set, token, book.nextToken()));
   }
 
-  /** A session may write: it holds a lease that was granted after the newest snapshot. */
-  void onHeld(long writtenSet) {
+  /**
+   * This table has let a session write since the newest snapshot. A reclaimed lease proves nothing:
+   * an operator may have cleared it before that snapshot, without its holder hearing of it.
+   */
+  void onGranted(long writtenSet) {
     kept = Math.max(kept, book.cuts.newestOf(writtenSet));
   }
 

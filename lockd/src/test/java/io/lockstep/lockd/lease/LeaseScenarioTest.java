@@ -46,6 +46,15 @@ class LeaseScenarioTest {
         .assertCaughtBy(() -> assertThat(trace(expected)).isEqualTo(expected));
   }
 
+  @Test
+  void takingAReclaimedLeaseAsProofOfKeptBytesIsCaught() throws IOException {
+    String expected = Files.readString(SCENARIOS.resolve("reclaimed-lease-keeps-nothing.txt"));
+    String hold = "hold(lease, item.token(), nowNs);";
+
+    Patch.of(InodeLeases.class, hold, hold + " keeping.onGranted(item.set());")
+        .assertCaughtBy(() -> assertThat(trace(expected)).isEqualTo(expected));
+  }
+
   /** Returns the same commands and comments with the effects of this run. */
   private static String trace(String text) {
     LeaseScript script = new LeaseScript(LeaseRules.PRODUCTION);
