@@ -70,7 +70,7 @@ final class ChangeWalk {
   private final VolumeTree target;
   private final int baseSlot;
   private final VolumeTree mirror;
-  private final Crew crew;
+  private final TaskGroup tasks;
   private final LinkPacer link;
   private final WalkCheckpoints checkpoints;
   private final List<Level> levels = new ArrayList<>();
@@ -86,13 +86,13 @@ final class ChangeWalk {
       VolumeTree target,
       int baseSlot,
       VolumeTree mirror,
-      Crew crew,
+      TaskGroup tasks,
       LinkPacer link,
       WalkCheckpoints checkpoints) {
     this.target = target;
     this.baseSlot = baseSlot;
     this.mirror = mirror;
-    this.crew = crew;
+    this.tasks = tasks;
     this.link = link;
     this.checkpoints = checkpoints;
   }
@@ -145,7 +145,7 @@ final class ChangeWalk {
     }
     Directory[] entered = {null};
     long done = offset;
-    Crew.run(path(level), () -> entered[0] = visitor.visit(level.directory, level.row, done));
+    TaskGroup.run(path(level), () -> entered[0] = visitor.visit(level.directory, level.row, done));
     if (entered[0] == null) {
       resumed = kind == ListChanges.Kind.INODES ? resumed : null;
       pass(level);
@@ -213,14 +213,14 @@ final class ChangeWalk {
     while (!page.isEmpty()) {
       for (DirectoryEntry entry : page) {
         if (!names.contains(entry.getName())) {
-          Crew.Task task =
+          TaskGroup.Task task =
               () -> {
                 if (complete || target.lookup(original, entry.getName()) == null) {
                   visitor.onSurplus(directory, entry);
                 }
               };
           link.pay(complete ? 0 : entry.getSerializedSize());
-          crew.start(
+          tasks.start(
               VolumeTree.child(directory.original.getTargetPath(), entry.getName()), 0, task);
         }
       }

@@ -28,22 +28,22 @@ final class CheckPasses {
   private static final long FILE_BYTES = 64 << 10;
 
   private final Sites sites;
-  private final MirrorBooks books;
+  private final MirrorMasters masters;
   private final BooleanSupplier isRoundDue;
 
   CheckPasses(Sites sites, BooleanSupplier isRoundDue) {
     this.sites = sites;
-    this.books = sites.books();
+    this.masters = sites.masters();
     this.isRoundDue = isRoundDue;
   }
 
   boolean isDue() {
-    MirrorRecord record = books.record();
-    if (record.hasRound() || books.base() == 0) {
+    MirrorRecord record = masters.record();
+    if (record.hasRound() || masters.base() == 0) {
       return false;
     }
-    MirrorPosition position = MirrorBooks.position(record.getCheck().getPosition());
-    if (!books.orders(MirrorOrder.Kind.CHECK).isEmpty()) {
+    MirrorPosition position = MirrorMasters.position(record.getCheck().getPosition());
+    if (!masters.orders(MirrorOrder.Kind.CHECK).isEmpty()) {
       return true;
     }
     if (position == null) {
@@ -67,30 +67,30 @@ final class CheckPasses {
 
   /** Checks until the pass ends, or until the first checkpoint at which it should pause. */
   void run() throws Outcome {
-    List<Long> orders = Rounds.ids(books.orders(MirrorOrder.Kind.CHECK));
-    PairRow pair = MirrorBooks.find(books.pairs(), books.base());
+    List<Long> orders = Rounds.ids(masters.orders(MirrorOrder.Kind.CHECK));
+    PairRow pair = MirrorMasters.find(masters.pairs(), masters.base());
     if (pair == null) {
       throw new Outcome(
           ErrorCode.STALE_HANDLE,
           "the source has lost the snapshot of the newest copy; the next round will resync");
     }
-    MirrorPosition start = MirrorBooks.position(books.record().getCheck().getPosition());
+    MirrorPosition start = MirrorMasters.position(masters.record().getCheck().getPosition());
     if (start == null || !start.getOrdersList().containsAll(orders)) {
-      MirrorPosition.Builder first = MirrorBooks.newPosition().setBegunMs(nowMs());
-      start = books.withTotals(first.addAllOrders(orders)).build();
+      MirrorPosition.Builder first = MirrorMasters.newPosition().setBegunMs(nowMs());
+      start = masters.withTotals(first.addAllOrders(orders)).build();
     }
     log(start);
-    Crew crew = sites.newCrew();
-    WalkCheckpoints checkpoints = sites.checkpoints(crew, start, this::logOrPause);
-    VolumeTree mirror = sites.mirror().in(books.row().getNewest().getSlot());
+    TaskGroup tasks = sites.newTaskGroup();
+    WalkCheckpoints checkpoints = sites.checkpoints(tasks, start, this::logOrPause);
+    VolumeTree mirror = sites.mirror().in(masters.row().getNewest().getSlot());
     String difference = "";
     try {
-      new PairCheck(sites.source().in(pair.getSlot()), mirror, crew, sites.link(), checkpoints)
+      new PairCheck(sites.source().in(pair.getSlot()), mirror, tasks, sites.link(), checkpoints)
           .run();
     } catch (Outcome e) {
-      crew.awaitIdle();
+      tasks.awaitIdle();
       if (e.code() == ErrorCode.INTERRUPTED) {
-        books.reportIdle();
+        masters.reportIdle();
         return;
       }
       if (e.code() != ErrorCode.CORRUPT && e.code() != ErrorCode.IO_ERROR) {
@@ -99,9 +99,9 @@ final class CheckPasses {
       difference = e.getMessage();
     }
     MirrorCheck.Builder ended = MirrorCheck.newBuilder().setEndedMs(nowMs());
-    books.log(AdvanceMirror.newBuilder().setCheck(ended.setDifference(difference)));
-    books.reportIdle();
-    books.end(orders, difference, difference.isEmpty() ? "the mirror equals its source" : "");
+    masters.log(AdvanceMirror.newBuilder().setCheck(ended.setDifference(difference)));
+    masters.reportIdle();
+    masters.end(orders, difference, difference.isEmpty() ? "the mirror equals its source" : "");
   }
 
   private void logOrPause(MirrorPosition position) throws Outcome {
@@ -110,14 +110,14 @@ final class CheckPasses {
         || !isDue()
         || !position
             .getOrdersList()
-            .containsAll(Rounds.ids(books.orders(MirrorOrder.Kind.CHECK)))) {
+            .containsAll(Rounds.ids(masters.orders(MirrorOrder.Kind.CHECK)))) {
       throw new Outcome(ErrorCode.INTERRUPTED, "the check pauses");
     }
   }
 
   private void log(MirrorPosition position) throws Outcome {
-    MirrorCheck.Builder check = books.record().getCheck().toBuilder();
+    MirrorCheck.Builder check = masters.record().getCheck().toBuilder();
     check.setPosition(position.toByteString()).setAdvancedMs(nowMs());
-    books.report(AdvanceMirror.newBuilder().setCheck(check), "checking", position);
+    masters.report(AdvanceMirror.newBuilder().setCheck(check), "checking", position);
   }
 }

@@ -28,7 +28,7 @@ final class FileCopy {
     /** Everything before this offset has been started. */
     void mark(long offset) throws Outcome;
 
-    void start(long sizeBytes, Crew.Task piece) throws Outcome;
+    void start(long sizeBytes, TaskGroup.Task piece) throws Outcome;
   }
 
   static final int MIB = 1 << 20;

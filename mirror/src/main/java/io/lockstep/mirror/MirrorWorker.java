@@ -79,7 +79,7 @@ public final class MirrorWorker {
   private final CompletableFuture<Void> stopped = new CompletableFuture<>();
   private final Map<MasterSession, MountClient> clients = new HashMap<>();
   private final LinkPacer link;
-  private final MirrorBooks books;
+  private final MirrorMasters masters;
 
   /** The orders that fail if the present work does. */
   private List<Long> served = List.of();
@@ -92,7 +92,7 @@ public final class MirrorWorker {
     this.threads = threads;
     this.options = options;
     this.link = new LinkPacer(threads, stopped);
-    this.books = new MirrorBooks(mirror, source, options.sourceVolume, threads.clock(), link);
+    this.masters = new MirrorMasters(mirror, source, options.sourceVolume, threads.clock(), link);
   }
 
   /**
@@ -125,37 +125,37 @@ public final class MirrorWorker {
 
   private void serve() throws Outcome {
     VolumeTree live = open(mirror, options.volume, SessionKind.MIRROR_WRITER);
-    books.read();
-    served = Rounds.ids(books.orders(MirrorOrder.Kind.values()));
-    Sites sites = new Sites(openSource(), live, books, link, threads, options.checkpointNs);
+    masters.read();
+    served = Rounds.ids(masters.orders(MirrorOrder.Kind.values()));
+    Sites sites = new Sites(openSource(), live, masters, link, threads, options.checkpointNs);
     Rounds rounds = new Rounds(sites, options.random);
     CheckPasses checks = new CheckPasses(sites, rounds::isDue);
-    while (!stopped.isDone() && books.record().getState() == MirrorRecord.State.FOLLOWING) {
+    while (!stopped.isDone() && masters.record().getState() == MirrorRecord.State.FOLLOWING) {
       // They take turns, so that neither can starve the other.
       boolean idle = true;
       if (rounds.isDue()) {
         idle = false;
-        served = Rounds.ids(books.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC));
+        served = Rounds.ids(masters.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC));
         rounds.run();
       }
       if (checks.isDue()) {
         idle = false;
-        served = Rounds.ids(books.orders(MirrorOrder.Kind.CHECK));
+        served = Rounds.ids(masters.orders(MirrorOrder.Kind.CHECK));
         checks.run();
       }
       if (idle) {
         rest();
       }
-      books.read();
+      masters.read();
     }
   }
 
   private void rest() throws Outcome {
     served = List.of();
-    boolean answered = books.maybeReportToSource();
-    MirrorRecord record = books.record();
+    boolean answered = masters.maybeReportToSource();
+    MirrorRecord record = masters.record();
     if (answered && !record.hasRound() && record.getReport().getSerializedSize() > 0) {
-      books.reportIdle();
+      masters.reportIdle();
     }
     threads.waits().await(stopped, POLL_NS);
   }
@@ -181,7 +181,7 @@ public final class MirrorWorker {
             .setReadOnly(readOnly)
             .setKind(kind);
     SessionReply opened = session.open(open.build(), 0, List.of());
-    long expected = books.record().getSettings().getSourceVolume();
+    long expected = masters.record().getSettings().getSourceVolume();
     if (readOnly && expected != 0 && opened.getVolume() != expected) {
       throw new Outcome(
           ErrorCode.STALE_HANDLE, "its volume " + volume + " is not the one that was followed");
@@ -201,10 +201,10 @@ public final class MirrorWorker {
             .getMessage()
             .replaceFirst(code + "$", code.toLowerCase(Locale.ROOT).replace('_', ' '));
     try {
-      books.reportFailure(error);
-      books.end(served, error, "");
+      masters.reportFailure(error);
+      masters.end(served, error, "");
       if (clients.containsKey(source)) {
-        books.reportFailureToSource();
+        masters.reportFailureToSource();
       }
     } catch (Outcome e) {
       LOG.info("a master has not heard of the failure: {}", e.getMessage());

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Compares the two snapshots of a pair by path: attributes, links, and hashes of the bytes. It asks
  * for no difference between snapshots, so it also finds the mistakes of those answers. The first
  * difference ends it with CORRUPT. Confined to the walking thread, except for the tasks that it
- * gives to the crew.
+ * gives to the task group.
  */
 final class PairCheck implements ChangeWalk.Visitor {
   private record Field(String name, Function<Attributes, Object> value) {}
@@ -36,29 +36,29 @@ final class PairCheck implements ChangeWalk.Visitor {
 
   private final VolumeTree source;
   private final VolumeTree mirror;
-  private final Crew crew;
+  private final TaskGroup tasks;
   private final WalkCheckpoints checkpoints;
   private final ChangeWalk walk;
 
   PairCheck(
       VolumeTree source,
       VolumeTree mirror,
-      Crew crew,
+      TaskGroup tasks,
       LinkPacer link,
       WalkCheckpoints checkpoints) {
     this.source = source;
     this.mirror = mirror;
-    this.crew = crew;
+    this.tasks = tasks;
     this.checkpoints = checkpoints;
-    this.walk = new ChangeWalk(source, 0, mirror, crew, link, checkpoints);
+    this.walk = new ChangeWalk(source, 0, mirror, tasks, link, checkpoints);
   }
 
   /** Goes on from the last checkpoint to the end. */
   void run() throws Outcome {
     walk.walkAll(this);
-    crew.finish();
+    tasks.finish();
     // Last, because a surplus directory would otherwise show only as a number of links.
-    Crew.run(VolumeTree.SLASH, () -> compare(source.top(), mirror.attributes(mirror.root())));
+    TaskGroup.run(VolumeTree.SLASH, () -> compare(source.top(), mirror.attributes(mirror.root())));
   }
 
   @Override
@@ -72,14 +72,14 @@ final class PairCheck implements ChangeWalk.Visitor {
       return new ChangeWalk.Directory(original, find(in, row), false);
     }
     if (!first) {
-      crew.start(walk.path(), 0, () -> compareLink(original, find(in, row)));
+      tasks.start(walk.path(), 0, () -> compareLink(original, find(in, row)));
     } else if (wanted.getSize() > FileCopy.MIB) {
       long inode = find(in, row);
       for (long at = offset; at < wanted.getSize(); at = compareBytes(wanted, inode, at)) {
         walk.mark(at);
       }
     } else {
-      crew.start(
+      tasks.start(
           walk.path(),
           0,
           () -> {

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * walks the whole target, and compares what it finds in the live tree. That serves the first copy,
  * a resync, and also the work that is repeated after a crash.
  *
- * <p>Confined to the walking thread, except for the tasks that it gives to the crew.
+ * <p>Confined to the walking thread, except for the tasks that it gives to the task group.
  */
 final class Round {
   /** The snapshots with equal trees that a round starts from. Immutable. */
@@ -47,10 +47,10 @@ final class Round {
   private final VolumeTree target;
   private final @Nullable Base base;
   private final VolumeTree live;
-  private final Crew crew;
+  private final TaskGroup tasks;
   private final LinkPacer link;
   private final WalkCheckpoints checkpoints;
-  private final Workplace workplace;
+  private final TreeWriter writer;
   private final ChangeWalk walk;
 
   /** The source may list an inode twice. Two tasks must not work on it at the same time. */
@@ -63,25 +63,25 @@ final class Round {
       VolumeTree target,
       @Nullable Base base,
       VolumeTree live,
-      Crew crew,
+      TaskGroup tasks,
       LinkPacer link,
       WalkCheckpoints checkpoints) {
     this.target = target;
     this.base = base;
     this.live = live;
-    this.crew = crew;
+    this.tasks = tasks;
     this.link = link;
     this.checkpoints = checkpoints;
-    this.workplace = new Workplace(live, target);
+    this.writer = new TreeWriter(live, target);
     int baseSlot = base == null ? 0 : base.source.slot();
-    this.walk = new ChangeWalk(target, baseSlot, live, crew, link, checkpoints);
+    this.walk = new ChangeWalk(target, baseSlot, live, tasks, link, checkpoints);
   }
 
   /** Goes on from the last checkpoint until the live tree is complete and synced. */
   void run() throws Outcome {
     MirrorPosition start = checkpoints.last();
     if (start.getPhaseValue() <= MirrorPosition.Phase.CLEAR_VALUE) {
-      staging = new StagingArea(live, workplace, start.getStaging());
+      staging = new StagingArea(live, writer, start.getStaging());
     }
     for (int phase = start.getPhaseValue(); phase < MirrorPosition.Phase.COMMIT_VALUE; phase++) {
       run(MirrorPosition.Phase.forNumber(phase));
@@ -103,16 +103,16 @@ final class Round {
           walk.walkAll(new Attaching());
         }
       }
-      case CLEAR -> staging.clear(crew, () -> walk.mark(0));
+      case CLEAR -> staging.clear(tasks, () -> walk.mark(0));
       case UPDATE -> {
         if (base != null) {
           walk.walk(ListChanges.Kind.INODES, this::update);
         }
-        crew.finish();
+        tasks.finish();
         ChangedInode top = target.top();
-        Crew.run(
+        TaskGroup.run(
             VolumeTree.SLASH,
-            () -> workplace.finish(live.root(), top, top.getAttributes().getFlags(), false));
+            () -> writer.finish(live.root(), top, top.getAttributes().getFlags(), false));
       }
       default -> throw Check.unreachable("a round has no work in %s", phase);
     }
@@ -132,7 +132,7 @@ final class Round {
   private long directoryOf(ChangeRow row) throws Outcome {
     if (lastOld == null || !lastOld.original().equals(row.getDirectory())) {
       long inode = counterpart(row.getDirectory()).getInode();
-      workplace.unflag(inode);
+      writer.unflag(inode);
       lastOld = new ChangeWalk.Directory(row.getDirectory(), inode, false);
     }
     return lastOld.inode();
@@ -142,7 +142,7 @@ final class Round {
       ChangeWalk.@Nullable Directory in, ChangeRow row, long offset) throws Outcome {
     if (row.hasBase()) {
       long directory = directoryOf(row);
-      crew.start(walk.path(), 0, () -> detach(directory, row.getName(), row.getBase()));
+      tasks.start(walk.path(), 0, () -> detach(directory, row.getName(), row.getBase()));
     }
     return null;
   }
@@ -164,7 +164,7 @@ final class Round {
     if (live.lookup(directory, name) == null
         && !staging.tryAttach(old.getAttributes().getInode(), directory, name)) {
       long inode = counterpart(old).getInode();
-      workplace.unflag(inode);
+      writer.unflag(inode);
       live.vfs().link(ROOT, inode, directory, name);
     }
   }
@@ -186,7 +186,7 @@ final class Round {
           written,
           flow -> {
             long inode = counterpart(row.getBase()).getInode();
-            workplace.unflag(inode);
+            writer.unflag(inode);
             complete(inode, row.getTarget(), after.getFlags(), false, bytes, flow);
           });
     }
@@ -208,7 +208,7 @@ final class Round {
       long directory = in == null ? directoryOf(row) : in.inode();
       boolean absent = in != null && in.created();
       if (!original.getBasePath().isEmpty()) {
-        crew.start(walk.path(), 0, () -> reattach(directory, row.getName(), original));
+        tasks.start(walk.path(), 0, () -> reattach(directory, row.getName(), original));
       } else if (wanted.getType() == FileType.DIRECTORY) {
         Placed placed = place(directory, row.getName(), original, absent);
         return new ChangeWalk.Directory(original, placed.inode.getInode(), placed.created);
@@ -240,9 +240,9 @@ final class Round {
     public void onLeft(ChangeWalk.Directory left) {
       int flags = left.original().getAttributes().getFlags();
       checkpoints.countFile();
-      crew.postpone(
+      tasks.postpone(
           left.original().getTargetPath(),
-          () -> workplace.finish(left.inode(), left.original(), flags, left.created()));
+          () -> writer.finish(left.inode(), left.original(), flags, left.created()));
     }
   }
 
@@ -256,11 +256,11 @@ final class Round {
     if (found != null
         && live.isOfKind(found, original)
         && (found.getType() == FileType.DIRECTORY || found.getNlink() == 1)) {
-      workplace.unflag(found.getInode());
+      writer.unflag(found.getInode());
       return new Placed(found, false);
     }
     discard(directory, name, found);
-    return new Placed(workplace.create(directory, name, original), true);
+    return new Placed(writer.create(directory, name, original), true);
   }
 
   /** The same for one of several names. The first one that is visited decides on the inode. */
@@ -275,13 +275,13 @@ final class Round {
       return new Placed(found, false);
     }
     if (found != null && live.isOfKind(found, original)) {
-      workplace.unflag(found.getInode());
+      writer.unflag(found.getInode());
       if (staging.tryClaim(found.getInode(), original.getAttributes())) {
         return new Placed(found, false);
       }
     }
     discard(directory, name, found);
-    Attributes created = workplace.create(directory, name, original);
+    Attributes created = writer.create(directory, name, original);
     Check.that(
         staging.tryClaim(created.getInode(), original.getAttributes()), "a new inode is claimed");
     return new Placed(created, true);
@@ -316,7 +316,7 @@ final class Round {
       job.run(new Pieces(walk.path()));
     } else {
       long sizeBytes = regular && written ? file.getSize() : 0;
-      crew.start(walk.path(), sizeBytes, () -> job.run(new Pieces(null)));
+      tasks.start(walk.path(), sizeBytes, () -> job.run(new Pieces(null)));
     }
   }
 
@@ -331,12 +331,12 @@ final class Round {
     flow.then(
         () -> {
           file.close();
-          workplace.finish(inode, original, flags, created);
+          writer.finish(inode, original, flags, created);
           checkpoints.countFile();
         });
   }
 
-  /** Gives the pieces of a large file to the crew, and runs those of a small one at once. */
+  /** Gives the pieces of a large file to the task group, and runs those of a small one at once. */
   private final class Pieces implements FileCopy.Flow {
     /** Null for a small file. */
     private final @Nullable ByteString path;
@@ -353,19 +353,19 @@ final class Round {
     }
 
     @Override
-    public void start(long sizeBytes, Crew.Task piece) throws Outcome {
+    public void start(long sizeBytes, TaskGroup.Task piece) throws Outcome {
       if (path == null) {
         piece.run();
       } else {
-        crew.start(path, sizeBytes, piece);
+        tasks.start(path, sizeBytes, piece);
       }
     }
 
-    void then(Crew.Task last) throws Outcome {
+    void then(TaskGroup.Task last) throws Outcome {
       if (path == null) {
         last.run();
       } else {
-        crew.postpone(path, last);
+        tasks.postpone(path, last);
       }
     }
   }

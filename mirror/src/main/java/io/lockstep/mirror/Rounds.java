@@ -39,7 +39,7 @@ final class Rounds {
   private static final Logger LOG = LoggerFactory.getLogger(Rounds.class);
 
   private final Sites sites;
-  private final MirrorBooks books;
+  private final MirrorMasters masters;
   private final Clock clock;
   private final RandomGenerator random;
 
@@ -52,29 +52,29 @@ final class Rounds {
   Rounds(Sites sites, RandomGenerator random) {
     this.random = random;
     this.sites = sites;
-    this.books = sites.books();
+    this.masters = sites.masters();
     this.clock = sites.threads().clock();
     this.allowedNs = clock.nowNs();
-    this.targetNs = allowedNs - TimeUnit.MILLISECONDS.toNanos(books.row().getLagMs());
+    this.targetNs = allowedNs - TimeUnit.MILLISECONDS.toNanos(masters.row().getLagMs());
   }
 
   boolean isDue() {
-    long everyNs = TimeUnit.SECONDS.toNanos(books.record().getSettings().getEverySeconds());
+    long everyNs = TimeUnit.SECONDS.toNanos(masters.record().getSettings().getEverySeconds());
     return clock.nowNs() - allowedNs >= 0
-        && (books.record().hasRound()
-            || books.base() == 0
-            || !books.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC).isEmpty()
+        && (masters.record().hasRound()
+            || masters.base() == 0
+            || !masters.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC).isEmpty()
             || clock.nowNs() - targetNs >= everyNs);
   }
 
   /** Completes the open round, or a new one. Does nothing if the source allows no snapshot yet. */
   void run() throws Outcome {
-    SourceReply source = books.pairs();
-    MirrorRecord record = books.record();
-    PairRow base = record.getNeedsResync() ? null : MirrorBooks.find(source, books.base());
-    PairRow target = MirrorBooks.find(source, record.getRound().getTarget().getId());
-    MirrorPosition position = MirrorBooks.position(record.getRound().getPosition());
-    List<Long> resyncs = ids(books.orders(MirrorOrder.Kind.RESYNC));
+    SourceReply source = masters.pairs();
+    MirrorRecord record = masters.record();
+    PairRow base = record.getNeedsResync() ? null : MirrorMasters.find(source, masters.base());
+    PairRow target = MirrorMasters.find(source, record.getRound().getTarget().getId());
+    MirrorPosition position = MirrorMasters.position(record.getRound().getPosition());
+    List<Long> resyncs = ids(masters.orders(MirrorOrder.Kind.RESYNC));
     if (target != null
         && position != null
         && position.getOrdersList().containsAll(resyncs)
@@ -85,9 +85,9 @@ final class Rounds {
     } else {
       // An unfinished round has left a tree that only a comparison can mend.
       boolean resync = record.hasRound() || !resyncs.isEmpty() || base == null;
-      List<Long> orders = ids(books.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC));
+      List<Long> orders = ids(masters.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC));
       targetNs = clock.nowNs();
-      target = books.makeTarget(random.nextLong() | 1);
+      target = masters.makeTarget(random.nextLong() | 1);
       run(target, resync ? null : base, start(resync, orders));
     }
   }
@@ -98,18 +98,18 @@ final class Rounds {
 
   private MirrorPosition start(boolean resync, List<Long> orders) throws Outcome {
     MirrorPosition.Builder start =
-        MirrorBooks.newPosition().setStaging(random.nextLong()).addAllOrders(orders);
-    return (resync ? books.withTotals(start) : start).build();
+        MirrorMasters.newPosition().setStaging(random.nextLong()).addAllOrders(orders);
+    return (resync ? masters.withTotals(start) : start).build();
   }
 
   private void run(PairRow target, @Nullable PairRow base, MirrorPosition start) throws Outcome {
     boolean resync = base == null;
     // The cause of a failure stays until the round has moved on.
-    log(target, resync, start, books.record().getReport().getError());
-    Crew crew = sites.newCrew();
+    log(target, resync, start, masters.record().getReport().getError());
+    TaskGroup tasks = sites.newTaskGroup();
     WalkCheckpoints checkpoints =
         sites.checkpoints(
-            crew,
+            tasks,
             start,
             position -> {
               // A loss of writes fails the sync, so the next try begins before them.
@@ -121,15 +121,15 @@ final class Rounds {
         resync
             ? null
             : new Round.Base(
-                sites.source().in(base.getSlot()), live.in(books.row().getNewest().getSlot()));
+                sites.source().in(base.getSlot()), live.in(masters.row().getNewest().getSlot()));
     try {
-      new Round(sites.source().in(target.getSlot()), from, live, crew, sites.link(), checkpoints)
+      new Round(sites.source().in(target.getSlot()), from, live, tasks, sites.link(), checkpoints)
           .run();
     } catch (Outcome e) {
-      crew.awaitIdle();
+      tasks.awaitIdle();
       if (!resync && DIVERGED.contains(e.code())) {
         // An ended session at the source fails with some of these codes, too.
-        books.pairs();
+        masters.pairs();
         LOG.warn("the round cannot build on its base, so a resync follows: {}", e.getMessage());
         log(target, true, start(true, start.getOrdersList()), e.getMessage());
       }
@@ -147,28 +147,28 @@ final class Rounds {
         .setResync(resync)
         .setPosition(position.toByteString());
     change.getReportBuilder().setError(error);
-    String whole = books.row().hasNewest() ? "resyncing" : "first copy";
-    books.report(change, resync ? whole : "copying", position);
+    String whole = masters.row().hasNewest() ? "resyncing" : "first copy";
+    masters.report(change, resync ? whole : "copying", position);
   }
 
   private void commit(PairRow target, @Nullable PairRow base, MirrorPosition end) throws Outcome {
     // The slot of a deleted snapshot may have served another one meanwhile. An id never returns.
-    SourceReply source = books.pairs();
+    SourceReply source = masters.pairs();
     if (!source.getPairsList().contains(target)
         || (base != null && !source.getPairsList().contains(base))) {
       throw new Outcome(ErrorCode.STALE_HANDLE, "the source has lost a snapshot of this round");
     }
-    books.commit(target.getPair().getId());
-    if (base == null && !books.record().getCheck().getDifference().isEmpty()) {
-      MirrorCheck.Builder mended = books.record().getCheck().toBuilder().clearDifference();
-      books.log(AdvanceMirror.newBuilder().setCheck(mended));
+    masters.commit(target.getPair().getId());
+    if (base == null && !masters.record().getCheck().getDifference().isEmpty()) {
+      MirrorCheck.Builder mended = masters.record().getCheck().toBuilder().clearDifference();
+      masters.log(AdvanceMirror.newBuilder().setCheck(mended));
     }
-    books.reportIdle();
+    masters.reportIdle();
     String result =
         "%d files were %s"
             .formatted(
                 end.getDoneFiles(),
                 base == null ? "compared, and mended where they differed" : "copied or updated");
-    books.end(end.getOrdersList(), "", result);
+    masters.end(end.getOrdersList(), "", result);
   }
 }

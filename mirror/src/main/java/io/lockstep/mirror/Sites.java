@@ -11,17 +11,17 @@ import io.lockstep.wire.message.MirrorPosition;
 record Sites(
     VolumeTree source,
     VolumeTree mirror,
-    MirrorBooks books,
+    MirrorMasters masters,
     LinkPacer link,
     Threads threads,
     long checkpointNs) {
   /** For one round, or one part of a check. */
-  Crew newCrew() {
+  TaskGroup newTaskGroup() {
     link.measureAnew();
-    return new Crew(threads, link);
+    return new TaskGroup(threads, link);
   }
 
-  WalkCheckpoints checkpoints(Crew crew, MirrorPosition start, WalkCheckpoints.Recorder recorder) {
-    return new WalkCheckpoints(crew, threads.clock(), checkpointNs, start, recorder);
+  WalkCheckpoints checkpoints(TaskGroup tasks, MirrorPosition start, WalkCheckpoints.Recorder recorder) {
+    return new WalkCheckpoints(tasks, threads.clock(), checkpointNs, start, recorder);
   }
 }

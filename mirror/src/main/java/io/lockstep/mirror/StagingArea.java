@@ -31,7 +31,7 @@ final class StagingArea {
   private static final RenameMode NO_REPLACE = new RenameMode(true, false, false);
 
   private final VolumeTree live;
-  private final Workplace workplace;
+  private final TreeWriter writer;
   private final Vfs vfs;
   private final ByteString detachedName;
   private final ByteString linksName;
@@ -39,13 +39,13 @@ final class StagingArea {
   private final long links;
 
   /** Finds the directories, or makes them. */
-  StagingArea(VolumeTree live, Workplace workplace, long number) throws Outcome {
+  StagingArea(VolumeTree live, TreeWriter writer, long number) throws Outcome {
     this.live = live;
-    this.workplace = workplace;
+    this.writer = writer;
     this.vfs = live.vfs();
     this.detachedName = text(".lockstep-" + Long.toHexString(number));
     this.linksName = detachedName.concat(text("-links"));
-    workplace.unflag(live.root());
+    writer.unflag(live.root());
     this.detached = open(detachedName);
     this.links = open(linksName);
   }
@@ -65,7 +65,7 @@ final class StagingArea {
 
   /** Takes a name from an inode, and keeps the inode for {@link #tryAttach}. */
   void detach(long directory, ByteString name, long inode, long original) throws Outcome {
-    workplace.unflag(inode);
+    writer.unflag(inode);
     if (!tryRename(directory, name, detached, text(original), ErrorCode.EXISTS)) {
       vfs.unlink(ROOT, directory, name);
     }
@@ -91,7 +91,7 @@ final class StagingArea {
 
   /** Removes a name. The tree of a directory is left to {@link #clear}. */
   void discard(long directory, ByteString name, long inode, FileType type) throws Outcome {
-    workplace.unflag(inode);
+    writer.unflag(inode);
     if (type == FileType.DIRECTORY) {
       vfs.rename(ROOT, directory, name, detached, text("x" + inode), NO_REPLACE);
     } else {
@@ -128,18 +128,18 @@ final class StagingArea {
    *
    * @param afterPage is called after each limited part of the work
    */
-  void clear(Crew crew, Crew.Task afterPage) throws Outcome {
+  void clear(TaskGroup tasks, TaskGroup.Task afterPage) throws Outcome {
     for (long directory : List.of(detached, links)) {
       long cursor = 0;
       List<DirectoryEntry> page = live.list(directory, cursor);
       while (!page.isEmpty() || cursor != 0) {
         cursor = 0;
         for (DirectoryEntry entry : page) {
-          Crew.Task task = directory == links ? () -> dropNote(entry) : () -> delete(entry);
-          crew.start(VolumeTree.child(VolumeTree.SLASH, detachedName), 0, task);
+          TaskGroup.Task task = directory == links ? () -> dropNote(entry) : () -> delete(entry);
+          tasks.start(VolumeTree.child(VolumeTree.SLASH, detachedName), 0, task);
           cursor = entry.getCursor();
         }
-        crew.finish();
+        tasks.finish();
         afterPage.run();
         page = live.list(directory, cursor);
       }
@@ -166,7 +166,7 @@ final class StagingArea {
   private void dropNote(DirectoryEntry entry) throws Outcome {
     String[] words = vfs.readLink(entry.getInode()).toStringUtf8().split(" ", 2);
     if (words.length == 2 && !words[1].equals("0")) {
-      workplace.flag(Long.parseLong(words[0]), Integer.parseInt(words[1]));
+      writer.flag(Long.parseLong(words[0]), Integer.parseInt(words[1]));
     }
     vfs.unlink(ROOT, links, entry.getName());
   }

@@ -16,7 +16,7 @@ final class WalkCheckpoints {
     void record(MirrorPosition position) throws Outcome;
   }
 
-  private final Crew crew;
+  private final TaskGroup tasks;
   private final Clock clock;
   private final long intervalNs;
   private final Recorder recorder;
@@ -26,8 +26,8 @@ final class WalkCheckpoints {
   private long lastNs;
 
   WalkCheckpoints(
-      Crew crew, Clock clock, long intervalNs, MirrorPosition start, Recorder recorder) {
-    this.crew = crew;
+      TaskGroup tasks, Clock clock, long intervalNs, MirrorPosition start, Recorder recorder) {
+    this.tasks = tasks;
     this.clock = clock;
     this.intervalNs = intervalNs;
     this.recorder = recorder;
@@ -55,11 +55,11 @@ final class WalkCheckpoints {
   }
 
   boolean isDue() {
-    return crew.isFull() || clock.nowNs() - lastNs >= intervalNs;
+    return tasks.isFull() || clock.nowNs() - lastNs >= intervalNs;
   }
 
   void take(MirrorPosition.Builder position) throws Outcome {
-    crew.finish();
+    tasks.finish();
     last = position.setDoneBytes(doneBytes.get()).setDoneFiles(doneFiles.get()).build();
     recorder.record(last);
     lastNs = clock.nowNs();

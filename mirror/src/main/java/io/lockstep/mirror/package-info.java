@@ -3,7 +3,7 @@
  * at {@link io.lockstep.mirror.MirrorWorker}.
  *
  * <p>One thread for each volume walks the changes and owns the position. It hands the work on
- * single files to a {@code Crew} of threads. All of them block through {@code Threads}, so the
+ * single files to a {@code TaskGroup} of threads. All of them block through {@code Threads}, so the
  * simulator runs the same code.
  *
  * <p>Internal: other programs must not use this package.

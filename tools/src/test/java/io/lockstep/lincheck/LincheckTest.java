@@ -132,7 +132,7 @@ class LincheckTest {
           Map.entry(
               "metadata.server.names.PendingNames", "answers that others send without its lock"),
           Map.entry("metadata.store.Generations", "RocksDB"),
-          Map.entry("mirror.Crew", "it starts threads, and waits for them"),
+          Map.entry("mirror.TaskGroup", "it starts threads, and waits for them"),
           Map.entry("mirror.LinkPacer", "callers wait in it for the clock, and for each other"),
           Map.entry("wire.netty.Strangers", "connections of Netty"),
           Map.entry("storage.store.StorageDirectory", "a disk"),

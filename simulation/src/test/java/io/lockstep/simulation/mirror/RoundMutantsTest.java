@@ -18,12 +18,12 @@ class RoundMutantsTest {
 
   /** Random seeds find these. */
   enum Fuzzed {
-    KEEPS_FLAGS("Workplace", "if (vfs.attributes(inode).getFlags() != 0)", "if (false)"),
+    KEEPS_FLAGS("TreeWriter", "if (vfs.attributes(inode).getFlags() != 0)", "if (false)"),
     FORGETS_FLAGS_OF_LINKS("StagingArea", "words.length == 2 &&", "false &&"),
     SPLITS_LINKS("Round", "wanted.getNlink() == 1", "true"),
     MISSES_HOLES("FileCopy", "punch(hole);", ""),
     KEEPS_SURPLUS("Round", "if (!staging.contains(entry.getInode()))", "if (false)"),
-    KEEPS_XATTRS("Workplace", "vfs.removeXattr(ROOT, inode, each.getKey());", "");
+    KEEPS_XATTRS("TreeWriter", "vfs.removeXattr(ROOT, inode, each.getKey());", "");
 
     final String type;
     final String piece;
@@ -85,8 +85,8 @@ class RoundMutantsTest {
     assertThat(
             patch(
                     "WalkCheckpoints",
-                    "crew.finish();",
-                    "if (position.getOffset() == 0) crew.finish();")
+                    "tasks.finish();",
+                    "if (position.getOffset() == 0) tasks.finish();")
                 .assertCaughtBy(
                     () -> scene(MirrorScenesTest::positionPassesNoBytesThatAPowerCutLoses)))
         .contains("P51 pair");

@@ -17,7 +17,7 @@ import java.util.Map;
  * Changes the mirror's live tree with ordinary operations. It clears the flags that are in its way,
  * and {@link #finish} gives them back. Immutable.
  */
-final class Workplace {
+final class TreeWriter {
   private static final ByteString ACCESS_ACL = ByteString.copyFromUtf8("system.posix_acl_access");
   private static final ByteString DEFAULT_ACL = ByteString.copyFromUtf8("system.posix_acl_default");
   private static final ByteString CAPABILITY = ByteString.copyFromUtf8("security.capability");
@@ -26,7 +26,7 @@ final class Workplace {
   private final VolumeTree target;
   private final Vfs vfs;
 
-  Workplace(VolumeTree live, VolumeTree target) {
+  TreeWriter(VolumeTree live, VolumeTree target) {
     this.live = live;
     this.target = target;
     this.vfs = live.vfs();

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * Talks to the masters of both sites about one mirror: reads its record, logs positions, and
  * reports. It keeps the newest answer of the mirror's master. Confined to the walking thread.
  */
-final class MirrorBooks {
+final class MirrorMasters {
   private static final long CALL_NS = Times.DEFAULT.operationNs();
   private static final long SNAPSHOT_NS = TimeUnit.SECONDS.toNanos(60);
   private static final long LAST_WORDS_NS = TimeUnit.SECONDS.toNanos(5);
@@ -44,7 +44,7 @@ final class MirrorBooks {
   private long serial;
   private long sourceReportNs;
 
-  MirrorBooks(
+  MirrorMasters(
       MasterPort mirror, MasterPort source, String sourceVolume, Clock clock, LinkPacer link) {
     this.sourceVolume = sourceVolume;
     this.mirror = mirror;

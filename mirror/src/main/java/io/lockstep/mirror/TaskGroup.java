@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * thrown to the walking thread, and no task begins after it. Only that thread starts tasks. Guarded
  * by its own lock.
  */
-final class Crew {
+final class TaskGroup {
   /** Work that may block. */
   interface Task {
     void run() throws Outcome;
@@ -49,7 +49,7 @@ final class Crew {
   @GuardedBy("lock")
   private CompletableFuture<Void> nextEnd = new CompletableFuture<>();
 
-  Crew(Threads threads, LinkPacer link) {
+  TaskGroup(Threads threads, LinkPacer link) {
     this.threads = threads;
     this.link = link;
   }
