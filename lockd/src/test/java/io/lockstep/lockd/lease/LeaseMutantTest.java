@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that the fuzz test notices each rule of the lease table if its decision is reversed. */
 class LeaseMutantTest {
-  private static final int SEEDS_MAX = 50;
+  private static final int SEEDS_MAX = 200;
   private static final int STEPS = 3_000;
 
   private static final Map<String, Patch> MUTANTS =
@@ -42,6 +42,11 @@ class LeaseMutantTest {
                   InodeLeases.class, "return book.cuts.isFrozen(writer.set);", "return false;"),
               "snapshot: frozen before files are settled",
               Patch.of(InodeLeases.class, "isWrittenInFrozen() || settling", "isWrittenInFrozen()"),
+              "snapshot: takes a reclaimed lease as proof that the bytes are kept",
+              Patch.of(
+                  InodeLeases.class,
+                  "hold(lease, item.token(), nowNs);",
+                  "hold(lease, item.token(), nowNs); if (lease.mode == LeaseMode.EXCLUSIVE && item.set() != 0) keeping.onGranted(item.set());"),
               "snapshot: grants before the bytes are kept",
               Patch.of(KeepFirst.class, "inode < newest && kept < newest", "false")));
 

@@ -33,6 +33,9 @@ final class LeaseWorld {
     final Set<Long> recalled = new HashSet<>();
     final Map<Long, Long> lastLease = new HashMap<>();
 
+    /** It neither acts nor hears anything until lockd restarts. */
+    boolean cutOff;
+
     Client(long session) {
       this.session = session;
     }
@@ -220,7 +223,7 @@ final class LeaseWorld {
       deliver();
     } else if (dice < 800) {
       Client client = anyClient();
-      if (client != null) {
+      if (client != null && !client.cutOff) {
         client.act();
       }
     } else if (dice < 900) {
@@ -246,15 +249,23 @@ final class LeaseWorld {
     }
   }
 
-  /** Clears leases by force, of one session or of all. */
+  /** Clears leases by force, of one session or of all. One session is often cut off. */
   private void clear() {
     Client client = random.nextBoolean() ? anyClient() : null;
     List<LeaseView> cleared = new ArrayList<>();
     long ageNs = random.nextInt(200) * MS;
+    if (client != null && random.nextBoolean()) {
+      client.cutOff = true;
+      ageNs = 0;
+    }
     List<LeaseEffect> effects =
         table.onClear(client == null ? 0 : client.session, ageNs, cleared, nowNs);
     cleared.forEach(row -> oracle.onCleared(row.session(), row.inode(), row.lease()));
     run(effects);
+    if (client != null && client.cutOff && !frozen) {
+      // Operators clear the leases that keep a snapshot from being made.
+      freezeOrThaw();
+    }
   }
 
   /** Makes a snapshot in two steps, or breaks it off after the first one. */
@@ -264,6 +275,10 @@ final class LeaseWorld {
       long snapshot = random.nextInt(3) == 0 ? 0 : nextSnapshot();
       oracle.onThaw(snapshot);
       run(table.onThaw(SETS, snapshot, nowNs));
+      if (!calm && clients.values().stream().anyMatch(each -> each.cutOff)) {
+        // Such a client now reclaims leases from before the snapshot.
+        restart();
+      }
     } else {
       request++;
       run(table.onFreeze(request, SETS, nowNs + random.nextInt(1_000) * MS, nowNs));
@@ -336,6 +351,7 @@ final class LeaseWorld {
     frozen = false;
     run(table.onThaw(SETS, newestSnapshot, nowNs));
     for (Client client : clients.values()) {
+      client.cutOff = false;
       client.recalled.clear();
       client.sendReclaim(false);
       if (random.nextInt(10) == 0) {
@@ -413,7 +429,7 @@ final class LeaseWorld {
     send(
         () -> {
           Client client = clients.get(session);
-          if (client != null) {
+          if (client != null && (calm || !client.cutOff)) {
             arrival.accept(client);
           }
         });
