@@ -62,10 +62,11 @@ public final class MirrorRounds {
     }
     return note.hasAsk()
         ? Followers.report(state, session, note.getAsk(), nowNs)
-        : advance(state, session, note.getAdvance());
+        : advance(state, session, note.getAdvance(), nowNs / VolumeMirroring.MILLISECOND_NS);
   }
 
-  private static Reply advance(KvTransaction state, SessionRecord session, AdvanceMirror advance) {
+  private static Reply advance(
+      KvTransaction state, SessionRecord session, AdvanceMirror advance, long nowMs) {
     if (advance.getSerializedSize() > REQUEST_BYTES_MAX) {
       return Replies.failure(ErrorCode.BAD_REQUEST, "a position or report is too long");
     }
@@ -79,11 +80,16 @@ public final class MirrorRounds {
       if (!Replies.isOk(checked)) {
         return checked;
       }
+      // A service logs a target as soon as it is made. The source's clock may be wrong, or lie.
+      Pair known = record.getRound().getTarget();
+      MirrorRound.Builder round = advance.getRound().toBuilder();
+      boolean isNew = known.getId() != round.getTarget().getId();
+      round.getTargetBuilder().setTakenMs(isNew ? nowMs : known.getTakenMs());
       // Once a resync has changed the live tree, no difference to the base describes it.
-      record.setRound(advance.getRound()).setNeedsResync(advance.getRound().getResync());
+      record.setRound(round).setNeedsResync(round.getResync());
     }
     if (advance.hasReport()) {
-      record.setReport(VolumeMirroring.printable(advance.getReport()));
+      record.setReport(VolumeMirroring.printable(advance.getReport())).setReportedMs(nowMs);
     }
     if (advance.hasCheck()) {
       record.setCheck(advance.getCheck());

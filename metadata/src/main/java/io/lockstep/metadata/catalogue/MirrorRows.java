@@ -22,6 +22,9 @@ import java.util.Optional;
 public final class MirrorRows {
   private static final int LATE_INTERVALS = 3;
 
+  /** A service has no session between a failure and its next try, which comes within this time. */
+  private static final long RETRY_MS = 30_000;
+
   private final KvReader state;
   private final Catalogue catalogue;
   private final long nowMs;
@@ -76,16 +79,15 @@ public final class MirrorRows {
     Optional<SessionRecord> writer =
         MirrorSessions.writer(catalogue.sessions(), volume.getVolume());
     writer.ifPresent(session -> row.setService(session.getHost()));
-    // A source whose clock is ahead must not hide a lag.
-    Pair pair = row.getNewest().getPair();
-    setLag(row, Math.min(pair.getTakenMs(), pair.getCommittedMs()), record.getSinceMs());
+    setLag(row, row.getNewest().getPair().getTakenMs(), record.getSinceMs());
     String error = record.getReport().getError();
+    boolean retries = !error.isEmpty() && nowMs - record.getReportedMs() < RETRY_MS;
     String cause =
         switch (record.getState()) {
           case PAUSED -> "it is paused: " + error;
           case JOINING -> because("the masters prepare it to follow", error);
           case PROMOTING -> because("it is being promoted", error);
-          default -> cause(row, writer.isPresent() ? "" : "no service runs it");
+          default -> cause(row, writer.isPresent() || retries ? "" : "no service runs it");
         };
     return row.setCause(cause).build();
   }
@@ -137,7 +139,7 @@ public final class MirrorRows {
   }
 
   /**
-   * @param absence empty if the service has a session
+   * @param absence empty if the service runs
    */
   private static String cause(MirrorRow.Builder row, String absence) {
     String error = row.getRecord().getReport().getError();

@@ -28,7 +28,7 @@ public record MirrorTopics(MirrorRow row, Chronicle.Round round) {
       round
           .fact(key + "/differs", "yes")
           .setEvent(
-              warning("mirror-differs", name, mirror + " differs from its source: " + difference));
+              warning("mirror-differs", name, mirror + " has failed its check: " + difference));
     }
   }
 }

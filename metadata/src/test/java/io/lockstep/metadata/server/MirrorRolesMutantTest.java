@@ -74,6 +74,13 @@ class MirrorRolesMutantTest {
   }
 
   @Test
+  void trustInTheClockOfTheSourceIsCaught() {
+    Patch.of(CATALOGUE + "MirrorRounds", "isNew ? nowMs", "isNew ? round.getTarget().getTakenMs()")
+        .assertCaughtBy(
+            () -> new MirrorRolesTest().sourceWithAWrongClockCannotPassTodayForYesterday());
+  }
+
+  @Test
   void mountThatOutlivesADemotionIsCaught() {
     Patch.of(CATALOGUE + "MirrorSwitches", "record.setSessionMin(Catalogue.nextId(state));", "")
         .assertCaughtBy(

@@ -246,6 +246,33 @@ class MirrorRolesTest extends MirrorRig {
   }
 
   @Test
+  void sourceWithAWrongClockCannotPassTodayForYesterday() {
+    long writer = following();
+    long yesterdayMs = round(writer, target(1)).getTakenMs();
+    jump(Duration.ofDays(1));
+    Pair backdated = target(2).toBuilder().setTakenMs(yesterdayMs + 500).build();
+    ok(position(writer, backdated));
+    jump(Duration.ofHours(1));
+    round(writer, backdated);
+    assertThat(Duration.ofMillis(row("copy", "").getLagMs()).toMinutes()).isEqualTo(60);
+
+    ok(promote("copy", true, yesterdayMs + 1000));
+    await("copy", State.WRITABLE);
+    assertThat(names(copy, 0)).containsExactly("f1");
+  }
+
+  @Test
+  void serviceBetweenTwoTriesIsNotCalledAbsent() {
+    long writer = following();
+    ok(advance(writer, advance -> advance.getReportBuilder().setError("no link")));
+    close(writer);
+    assertThat(row("copy", "").getCause()).isEqualTo("no link");
+    jump(Duration.ofMinutes(1));
+    assertThat(row("copy", "").getCause())
+        .isEqualTo("no service runs it; the last error was: no link");
+  }
+
+  @Test
   void plannedSwitchShutsOutWritersAndNeedsTheLastPair() {
     long writer = following();
     long reader = reader();
