@@ -21,7 +21,6 @@ import java.util.concurrent.TimeUnit;
 final class LinkPacer {
   private static final long SECOND_NS = TimeUnit.SECONDS.toNanos(1);
   private static final int PIECE_BYTES_MIN = 128 << 10;
-  private static final long UNDER_WAY_BYTES_MAX = 32 << 20;
   private static final long QUEUE_NS = TimeUnit.MILLISECONDS.toNanos(800);
 
   /** A read below {@link #PIECE_BYTES_MIN} that takes 0.3 s is sent again, to a second member. */
@@ -65,7 +64,6 @@ final class LinkPacer {
   LinkPacer(Threads threads, CompletableFuture<Void> stopped) {
     this.threads = threads;
     this.stopped = stopped;
-
     this.paidNs = nowNs();
     this.last = new Delivery(0, nowNs());
   }
@@ -96,7 +94,7 @@ final class LinkPacer {
   /** How much work may be begun, so that it ends within about two seconds. */
   long backlogBytesMax() {
     synchronized (lock) {
-      return Math.min(2 * (allowedBytesPerSecond() + PIECE_BYTES_MIN), UNDER_WAY_BYTES_MAX);
+      return 2 * (allowedBytesPerSecond() + PIECE_BYTES_MIN);
     }
   }
 

@@ -38,6 +38,7 @@ public final class MirrorWorker {
    *
    * @param random for the ids of pairs; it must not repeat those of another process
    * @param checkpointNs how often the position is logged
+   * @param budget the same for all workers of a process
    */
   public record Options(
       String volume,
@@ -47,27 +48,8 @@ public final class MirrorWorker {
       ReplicationOptions replication,
       MountRules rules,
       RandomGenerator random,
-      long checkpointNs) {
-    /** With a position every 10 s. */
-    public Options(
-        String volume,
-        String sourceVolume,
-        String host,
-        int pid,
-        ReplicationOptions replication,
-        MountRules rules,
-        RandomGenerator random) {
-      this(
-          volume,
-          sourceVolume,
-          host,
-          pid,
-          replication,
-          rules,
-          random,
-          TimeUnit.SECONDS.toNanos(10));
-    }
-  }
+      long checkpointNs,
+      CopyBudget budget) {}
 
   private static final Logger LOG = LoggerFactory.getLogger(MirrorWorker.class);
   private static final long POLL_NS = TimeUnit.SECONDS.toNanos(1);
@@ -127,7 +109,8 @@ public final class MirrorWorker {
     VolumeTree live = open(mirror, options.volume, SessionKind.MIRROR_WRITER);
     masters.read();
     served = Rounds.ids(masters.orders(MirrorOrder.Kind.values()));
-    Sites sites = new Sites(openSource(), live, masters, link, threads, options.checkpointNs);
+    Sites sites =
+        new Sites(openSource(), live, masters, link, options.budget, threads, options.checkpointNs);
     Rounds rounds = new Rounds(sites, options.random);
     CheckPasses checks = new CheckPasses(sites, rounds::isDue);
     while (!stopped.isDone() && masters.record().getState() == MirrorRecord.State.FOLLOWING) {
@@ -136,12 +119,12 @@ public final class MirrorWorker {
       if (rounds.isDue()) {
         idle = false;
         served = Rounds.ids(masters.orders(MirrorOrder.Kind.ROUND, MirrorOrder.Kind.RESYNC));
-        rounds.run();
+        options.budget.use(rounds::run);
       }
       if (checks.isDue()) {
         idle = false;
         served = Rounds.ids(masters.orders(MirrorOrder.Kind.CHECK));
-        checks.run();
+        options.budget.use(checks::run);
       }
       if (idle) {
         rest();

@@ -13,15 +13,17 @@ record Sites(
     VolumeTree mirror,
     MirrorMasters masters,
     LinkPacer link,
+    CopyBudget budget,
     Threads threads,
     long checkpointNs) {
   /** For one round, or one part of a check. */
   TaskGroup newTaskGroup() {
     link.measureAnew();
-    return new TaskGroup(threads, link);
+    return new TaskGroup(threads, link, budget);
   }
 
-  WalkCheckpoints checkpoints(TaskGroup tasks, MirrorPosition start, WalkCheckpoints.Recorder recorder) {
+  WalkCheckpoints checkpoints(
+      TaskGroup tasks, MirrorPosition start, WalkCheckpoints.Recorder recorder) {
     return new WalkCheckpoints(tasks, threads.clock(), checkpointNs, start, recorder);
   }
 }

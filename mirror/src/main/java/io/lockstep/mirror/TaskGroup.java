@@ -25,12 +25,12 @@ final class TaskGroup {
 
   private record Postponed(ByteString path, Task task) {}
 
-  private static final int TASKS_MAX = 64;
   private static final int POSTPONED_MAX = 1024;
   private static final int SHOWN_PATH_BYTES_MAX = 512;
 
   private final Threads threads;
   private final LinkPacer link;
+  private final CopyBudget budget;
 
   /** Confined to the walking thread. */
   private final List<Postponed> postponed = new ArrayList<>();
@@ -49,7 +49,8 @@ final class TaskGroup {
   @GuardedBy("lock")
   private CompletableFuture<Void> nextEnd = new CompletableFuture<>();
 
-  TaskGroup(Threads threads, LinkPacer link) {
+  TaskGroup(Threads threads, LinkPacer link, CopyBudget budget) {
+    this.budget = budget;
     this.threads = threads;
     this.link = link;
   }
@@ -79,9 +80,11 @@ final class TaskGroup {
       CompletableFuture<Void> end;
       synchronized (lock) {
         throwFailure();
-        if (running == 0 || (running < TASKS_MAX && backlogBytes + sizeBytes <= backlogMax)) {
+        long wantedBytes = backlogBytes + sizeBytes;
+        if (running == 0
+            || (wantedBytes <= backlogMax && budget.allows(running + 1, wantedBytes))) {
           running++;
-          backlogBytes += sizeBytes;
+          backlogBytes = wantedBytes;
           break;
         }
         end = nextEnd;

@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.client.MasterSession;
 import io.lockstep.fs.client.MountRules;
 import io.lockstep.fs.vfs.Threads;
+import io.lockstep.mirror.CopyBudget;
 import io.lockstep.mirror.MirrorWorker;
 import io.lockstep.simulation.world.Fibers;
 import io.lockstep.simulation.world.SimHost;
@@ -72,7 +73,8 @@ public final class MirrorNode {
             variants.timing.mounts(),
             new MountRules() {},
             random,
-            checkpointNs);
+            checkpointNs,
+            new CopyBudget());
     fibers.start(host, "mirror", () -> serve(options));
   }
 

@@ -5,6 +5,7 @@ import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.client.MountRules;
 import io.lockstep.fs.vfs.Threads;
+import io.lockstep.mirror.CopyBudget;
 import io.lockstep.mirror.MirrorWorker;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.tools.UserError;
@@ -22,13 +23,20 @@ import org.jspecify.annotations.Nullable;
  * lasts until either session ends. Confined to the thread of the service, but for {@code failure}.
  */
 final class VolumeService {
+  private static final long CHECKPOINT_NS = TimeUnit.SECONDS.toNanos(10);
+
   private final Site source;
   private final Site mirror;
   private final MirrorWorker worker;
   private final Thread thread;
   private volatile @Nullable Outcome failure;
 
-  VolumeService(String volume, Source from, ClusterAddress own, AgentThread.FailureHandler onBug)
+  VolumeService(
+      String volume,
+      Source from,
+      ClusterAddress own,
+      CopyBudget budget,
+      AgentThread.FailureHandler onBug)
       throws UserError {
     Credentials secret = SecretFile.read(own.secretFile());
     source = new Site(from.masters(), from.credentials(), onBug);
@@ -39,9 +47,12 @@ final class VolumeService {
             from.volume(),
             MountRecord.hostName(),
             (int) ProcessHandle.current().pid(),
-            ReplicationOptions.DEFAULT,
+            // A write buffer for each volume would lie outside the budget.
+            ReplicationOptions.DEFAULT.withWriteback(false),
             new MountRules() {},
-            new SecureRandom());
+            new SecureRandom(),
+            CHECKPOINT_NS,
+            budget);
     worker = new MirrorWorker(source.session(), mirror.session(), Threads.REAL, options);
     thread = DaemonThreads.start("mirror-" + volume, this::work);
   }
