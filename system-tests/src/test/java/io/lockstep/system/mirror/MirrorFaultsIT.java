@@ -4,150 +4,18 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.google.protobuf.ByteString;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.Machines;
 import io.lockstep.system.rig.Operator;
-import io.lockstep.system.rig.TestCluster.Said;
-import io.lockstep.tools.cluster.TokenText;
-import io.lockstep.tools.records.ReadyFile;
-import io.lockstep.wire.message.JoinToken;
-import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/**
- * Lets the failures of docs/mirror.md happen to two clusters. Each test has a volume of its own,
- * with one replica, so that the death of any daemon stops its site. The source allows a snapshot at
- * any time, because the tests cannot wait a minute for each.
- */
+/** Lets the failures of docs/mirror.md happen to two clusters. */
 @Tag("soak")
 @Needs({ROOT, FUSE})
-class MirrorFaultsIT {
-  private static final int SOURCE = 1;
-  private static final int MIRROR = 2;
-  private static final int SECOND_SERVER = 3;
-  private static final long MIB = 1 << 20;
-
-  /** Lists all that a mirror must keep of the tree in the current directory. */
-  private static final String DESCRIBE =
-      "{ find . -printf '%p %y %m %U %G %T@ %l\\n'; find . -type f -printf '%p %n %s\\n' -exec sha256sum {} +; } | sort";
-
-  private static Machines machines;
-  private static Operator a;
-  private static Operator b;
-  private static int volumes;
-
-  private String volume;
-
-  @BeforeAll
-  static void startSites() throws Exception {
-    machines = new Machines("mirror-faults", 3);
-    a = machines.operator(SOURCE);
-    b = machines.operator(MIRROR);
-    a.types("mkdir ~/files; lockstep cluster init --listen 10.77.0.1 --metrics 9400");
-    b.types(
-        """
-        set -e; PATH=$PATH:/usr/sbin; cd; mkdir files disk
-        truncate -s 2G disk.img; mkfs.ext4 -q -m 0 disk.img; mount -o loop disk.img disk
-        lockstep cluster init --listen 10.77.0.2 --metrics 9400 --disk ~/disk >~/join
-        """);
-  }
-
-  @AfterAll
-  static void endSites() throws Exception {
-    machines.close();
-  }
-
-  @BeforeEach
-  void makeSource() throws Exception {
-    volume = "v" + ++volumes;
-    at(a, "lockstep volume create $v --replicas 1 && lockstep mount $v ~/files");
-    a.types(
-        "cp -a /usr/share/common-licenses ~/files && ln ~/files/common-licenses/BSD ~/files/link");
-  }
-
-  @AfterEach
-  void deleteVolumes() throws Exception {
-    machines.mend();
-    b.types("rm -f ~/disk/filler");
-    for (Operator site : List.of(b, a)) {
-      site.tries("lockstep umount ~/files");
-      site.tries("lockstep volume delete --force --now " + volume);
-      assertThat(site.types("lockstep mirror status --output json").json()).isEmpty();
-    }
-  }
-
-  private Said at(Operator site, String line) throws Exception {
-    return site.types("set -o pipefail; v=" + volume + "; " + line);
-  }
-
-  private void refuses(Operator site, String line, String... words) throws Exception {
-    Said said = site.tries("v=" + volume + "; " + line);
-    System.out.print("$ " + line.replaceAll("\\S{60,}", "TOKEN") + "\n" + said.err());
-    assertThat(said.exitCode()).as(line).isNotZero();
-    assertThat(said.err()).as(line).contains(words);
-  }
-
-  private String token(Operator source, String client) throws Exception {
-    return at(
-            source,
-            "lockstep client add " + client + "-$v --mirror $v --min-interval 0s --output json")
-        .json()
-        .path("token")
-        .asText();
-  }
-
-  private void follow(String options) throws Exception {
-    at(b, "lockstep mirror follow $v " + token(a, "b") + " --replicas 1 " + options);
-    at(b, "lockstep mirror sync $v");
-  }
-
-  private JsonNode status(Operator site) throws Exception {
-    return site.tries("lockstep mirror status --output json " + volume).json().get(0);
-  }
-
-  private static String tree(Operator site, String directory) throws Exception {
-    return site.types("cd ~/files/" + directory + " && " + DESCRIBE).out();
-  }
-
-  private void awaitEqual() throws Exception {
-    Await.untilAsserted(() -> at(b, "lockstep mirror sync $v"));
-    at(b, "lockstep mount --if-missing $v ~/files");
-    assertThat(tree(b, "latest/")).isEqualTo(tree(a, ""));
-  }
-
-  /** The bytes that the source has sent to other machines. */
-  private static long sent() throws Exception {
-    return a.types("PATH=$PATH:/usr/sbin; ip -j -s link show eth0")
-        .json()
-        .at("/0/stats64/tx/bytes")
-        .asLong();
-  }
-
-  private static void kill(int machine, String role) throws Exception {
-    Path ready = machines.home(machine, "").resolve(".lockstep/machine/run/" + role + ".ready");
-    ReadyFile.readLive(ready).orElseThrow().process().kill();
-  }
-
-  /** Returns once a round has copied a part of a new large file. */
-  private void beginLongRound(int mebibytes) throws Exception {
-    a.types(
-        "head -c "
-            + mebibytes
-            + "M /dev/urandom >~/files/large && mv ~/files/common-licenses ~/files/moved");
-    long before = sent();
-    at(b, "lockstep mirror follow $v --rate 1MiB/s; lockstep mirror sync $v &>/dev/null &");
-    Await.until("the round copies", () -> sent() > before + 4 * MIB);
-  }
-
+class MirrorFaultsIT extends TwoClusters {
   @Test
   void roundGoesOnWhereItStoodAfterEachProcessIsKilled() throws Exception {
     follow("");
@@ -266,69 +134,6 @@ class MirrorFaultsIT {
   }
 
   @Test
-  void writersAndWrongCommandsAreRefused() throws Exception {
-    follow("");
-    awaitEqual();
-
-    refuses(b, "touch ~/files/latest/new", "Read-only");
-    assertThat(at(b, "lockstep umount ~/files && lockstep mount $v ~/files -o rw").err())
-        .contains("promote");
-    refuses(b, "touch ~/files/new", "Read-only");
-    refuses(b, "lockstep snapshot create $v mine", "promote");
-    refuses(b, "lockstep mirror promote $v", "still takes writes", "demote");
-    refuses(b, "lockstep mirror demote $v", volume);
-    refuses(a, "lockstep mirror demote $v", "mounted");
-    refuses(a, "lockstep mirror pause $v", "no mirror");
-    refuses(b, "lockstep mirror promote nothing --force", "no volume");
-    at(b, "lockstep mirror pause $v && lockstep mirror pause $v");
-    refuses(b, "lockstep mirror sync $v", "paused");
-    a.types("echo later >~/files/note");
-    at(b, "lockstep umount ~/files; lockstep mirror follow $v && lockstep mirror follow $v");
-    awaitEqual();
-
-    at(a, "lockstep umount ~/files && lockstep mirror demote $v && lockstep mirror demote $v");
-    refuses(a, "lockstep mirror promote $v", "demoted source");
-    at(b, "lockstep umount ~/files && lockstep mirror promote $v && lockstep mirror promote $v");
-    refuses(b, "lockstep mirror follow $v", "needs a token");
-    at(b, "lockstep mount $v ~/files && echo more >>~/files/note");
-  }
-
-  @Test
-  void backupOfMirrorHasItsNewestCopy() throws Exception {
-    follow("");
-
-    at(
-        b,
-        """
-        set -e; cd; (umask 077; echo secret >password)
-        printf '%s\\n' "volume: $v" "to: $HOME/backups" "password-file: $HOME/password" "every: 1d" >job.yaml
-        lockstep backup run job.yaml
-        lockstep backup restore $v --from ~/backups --password-file password --path link --into ~/one
-        cmp /usr/share/common-licenses/BSD ~/one/link
-        """);
-  }
-
-  @Test
-  void historyOutlivesAnEmptiedSource() throws Exception {
-    follow("");
-    String whole = tree(a, "");
-    String then = b.types("date -u +%FT%TZ; sleep 1").out().strip();
-
-    a.types("rm -r ~/files/*");
-    awaitEqual();
-    for (JsonNode snapshot :
-        at(a, "lockstep snapshot list $v --output json").json().findValues("name")) {
-      refuses(a, "lockstep snapshot delete $v " + snapshot.asText(), "--force");
-      at(a, "lockstep snapshot delete $v --force " + snapshot.asText());
-    }
-    b.types("lockstep umount ~/files");
-    refuses(b, "lockstep mirror promote $v --force --at 2001-01-01", "no copy is as old");
-    at(b, "lockstep mirror promote $v --force --at " + then + " && lockstep mount $v ~/files");
-
-    assertThat(tree(b, "")).isEqualTo(whole);
-  }
-
-  @Test
   void workOfBothSitesSurvivesForcedPromotionInTheMiddleOfRound() throws Exception {
     follow("");
     String whole = tree(a, "");
@@ -342,48 +147,100 @@ class MirrorFaultsIT {
     String back = "lockstep mirror follow $v " + token(b, "a");
     refuses(a, back, "mounted");
     a.types("lockstep umount ~/files");
-    String saved = at(a, back).err().replaceFirst("(?s).*its snapshot (\\S+),.*", "$1");
+    String mountSaved = at(a, back).err().replaceFirst("(?s).*to see them: (.*?) DIR.*", "$1");
     at(a, "lockstep mirror sync $v && lockstep mirror check $v && lockstep mount $v ~/files");
 
     assertThat(tree(a, "latest/")).isEqualTo(tree(b, ""));
-    assertThat(tree(a, saved)).isEqualTo(ofA);
+    a.types("lockstep umount ~/files && " + mountSaved + " ~/files");
+    assertThat(tree(a, "")).isEqualTo(ofA);
     at(b, "lockstep client revoke a-$v");
   }
 
+  /** Overwrites a block in the middle of each file of 3 MiB that the site's daemon stores. */
+  private static void damage(Operator site) throws Exception {
+    site.types(
+        """
+        set -e; cd; files=$(find . -path ./files -prune -o -path '*/objects/*' -size 3072k -print)
+        for file in $files; do dd if=/dev/urandom of=$file bs=4k seek=300 count=1 conv=notrunc,fsync; done
+        test -n "$files"
+        """);
+  }
+
   @Test
-  void badTokensChangeNothing() throws Exception {
-    String follow = "lockstep mirror follow $v --replicas 1 ";
-    String good = token(a, "b");
-    JoinToken wrong =
-        TokenText.parse(good).toBuilder().setSecret(ByteString.copyFrom(new byte[16])).build();
-    String revoked = token(a, "gone");
-    at(a, "lockstep client revoke gone-$v");
-    String plain =
-        at(a, "lockstep client add plain-$v --output json").json().path("token").asText();
+  void checkFindsDamageAtTheMirrorAndResyncMendsIt() throws Exception {
+    a.types("head -c 3M /dev/urandom >~/files/image");
+    follow("");
 
-    refuses(b, follow + good.substring(0, 40), "copy the whole line");
-    refuses(b, follow + TokenText.of(wrong), "nothing was changed", "does not know");
-    refuses(b, follow + revoked, "nothing was changed");
-    refuses(b, follow + plain, "not for a mirror", "0.6");
-    refuses(b, "lockstep join --dir ~/joined " + good, "mirror follow");
-    refuses(a, follow + good, "second site");
-    refuses(b, "lockstep volume info $v", "no volume");
+    damage(b);
 
-    at(
-        b,
-        "lockstep volume create $v --replicas 1 && lockstep mount $v ~/files && echo mine >~/files/note");
-    b.types("lockstep umount ~/files");
-    refuses(b, follow + good, "has files", "--replace");
-    at(b, follow + good + " --replace");
+    refuses(b, "lockstep mirror check $v", "/image", "mirror resync");
+    b.types(Operator.command(b.finds("has failed its check", "/image", "resync"), "resync"));
+    at(b, "lockstep mirror check $v");
     awaitEqual();
-    refuses(b, follow + good, "has been used");
+  }
+
+  @Test
+  void fileThatIsDamagedAtTheSourceIsNamedAndStaysWholeInTheMirror() throws Exception {
+    a.types("cd; head -c 3M /dev/urandom >image && cp image files && sync files/image");
+    follow("");
     awaitEqual();
 
-    at(a, "lockstep client revoke b-$v");
-    refuses(b, "lockstep mirror sync $v", "revoked");
-    at(b, follow + token(a, "new"));
-    a.types("echo again >~/files/note");
+    damage(a);
+
+    refuses(b, "lockstep mirror check $v", "/image: the source cannot read", "replace it there");
+    b.types("cmp ~/files/latest/image " + a.home().resolve("image"));
+    a.types("cd; rm files/image && cp image files");
+    at(b, "lockstep mirror resync $v && lockstep mirror check $v");
     awaitEqual();
-    at(a, "lockstep client revoke new-$v");
+  }
+
+  @Test
+  void mirrorFindsASourceWhoseMastersHaveMoved() throws Exception {
+    follow("");
+
+    moveSource("10.77.0.11");
+    try {
+      a.types("echo moved >~/files/note");
+      at(b, "lockstep mirror follow $v --source-masters 10.77.0.11");
+      awaitEqual();
+    } finally {
+      moveSource(Machines.address(SOURCE));
+    }
+  }
+
+  private void moveSource(String address) throws Exception {
+    a.types("lockstep umount ~/files && lockstep cluster stop");
+    machines.move(SOURCE, address);
+    a.types("lockstep cluster start --listen " + address + " --masters " + address);
+    at(a, "lockstep mount $v ~/files");
+  }
+
+  /** Loses the master's directory, after the site has done this since its backup. */
+  private void restoreAfter(Operator site, String later) throws Exception {
+    site.types("cd; rm -f meta; lockstep metadata backup meta");
+    a.types(later);
+    awaitEqual();
+    site.types(
+        """
+        set -e; cd; lockstep umount files; lockstep cluster stop; rm -r .lockstep/machine/master
+        lockstep metadata restore meta --data .lockstep/machine/master; lockstep cluster start
+        """);
+  }
+
+  @Test
+  void mirrorResyncsAfterEitherSiteHasRestoredItsMetadata() throws Exception {
+    follow("");
+
+    restoreAfter(b, "cd ~/files; echo more >>link; mv common-licenses moved; echo new >new");
+    refuses(b, "lockstep mirror sync $v", "paused", "restored");
+    // It is refused until the daemon has reported its replica.
+    Await.untilAsserted(() -> at(b, "lockstep mirror follow $v"));
+    awaitEqual();
+    at(b, "lockstep mirror check $v");
+
+    restoreAfter(a, "cd ~/files; echo again >>link; mv moved back");
+    at(a, "lockstep mount $v ~/files && test -d ~/files/moved");
+    awaitEqual();
+    at(b, "lockstep mirror check $v");
   }
 }

@@ -152,11 +152,8 @@ final class MirrorFollowCommand implements Callable<Integer> {
         output
             .err()
             .println(
-                "the former files of "
-                    + volume.text()
-                    + " are in its snapshot "
-                    + saved
-                    + ", which stays until you delete it");
+                "the former files of %s are in its snapshot %s, which stays until you delete it; to see them: lockstep mount %s@%s DIR"
+                    .formatted(volume.text(), saved, volume.text(), saved));
       }
       startService(address);
       if (Terminal.isStderr() && !row.hasNewest()) {
@@ -229,7 +226,7 @@ final class MirrorFollowCommand implements Callable<Integer> {
             && options.getSourceCluster() == settings.getSourceCluster()
             && options.getSourceVolume() == settings.getSourceVolume();
     if (existing.isEmpty()) {
-      create(connection, answer.session().getAcls());
+      create(connection);
     } else if (!replace && !sameSource && existing.get().getChargedFiles() > 0) {
       refuseIfUnrelated(connection, follow.getSourcePairsList());
     }
@@ -261,12 +258,13 @@ final class MirrorFollowCommand implements Callable<Integer> {
     }
   }
 
-  private void create(AdminConnection connection, boolean acls) throws Outcome {
+  /** It has ACLs also if the source has none yet. */
+  private void create(AdminConnection connection) throws Outcome {
     CreateVolume.Builder create =
         CreateVolume.newBuilder()
             .setName(volume.text())
             .setReplicas(replicas)
-            .setOptions(VolumeOptions.newBuilder().setAcl(acls))
+            .setOptions(VolumeOptions.newBuilder().setAcl(true))
             .setRequestId(AdminConnection.newRequestId());
     connection.ask(Request.newBuilder().setCreateVolume(create).build(), CREATE_NS);
   }

@@ -4,6 +4,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.VolumeName;
+import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cli.output.Words;
@@ -45,9 +46,12 @@ final class MirrorOrderCommands {
           output.err().println(Words.oneLine(result));
         }
         output.print(MirrorViews.view(row), MirrorViews.mirrors(List.of(row)));
-        return kind == MirrorOrder.Kind.CHECK
-            ? output.explain(MirrorViews.difference(row, "").stream().toList())
-            : 0;
+        if (kind != MirrorOrder.Kind.CHECK) {
+          return 0;
+        }
+        List<Finding> found = MirrorViews.difference(row, "").stream().toList();
+        found.forEach(each -> output.err().println(each.causeLine()));
+        return output.explain(found);
       }
     }
   }

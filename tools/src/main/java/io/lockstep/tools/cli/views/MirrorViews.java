@@ -199,9 +199,14 @@ public final class MirrorViews {
         : Optional.of(
             new Finding(
                 "the copy in the mirror " + row.getVolume(),
-                "differs from its source",
+                "has failed its check",
                 difference,
-                "lockstep mirror resync " + row.getVolume() + cluster));
+                "if the source cannot read that file, first replace it there; in any case: "
+                    + resync(row, cluster)));
+  }
+
+  private static String resync(MirrorRow row, String cluster) {
+    return "lockstep mirror resync " + row.getVolume() + cluster;
   }
 
   private static String about(MirrorRow row) {
@@ -220,7 +225,14 @@ public final class MirrorViews {
     if (row.getRecord().getState() == State.PAUSED) {
       return "to resume it: lockstep mirror follow " + name + cluster;
     }
-    if (!row.getRecord().getReport().getError().isEmpty()) {
+    String error = row.getRecord().getReport().getError();
+    // The cause of a service that is gone says so before its last error.
+    if (!error.isEmpty() && row.getCause().equals(error)) {
+      if (error.startsWith("/")) {
+        // The round keeps its snapshot of the source, and with it a damaged file.
+        return "mend that, and the mirror goes on by itself; if the source cannot read that file, replace it there, and run: "
+            + resync(row, cluster);
+      }
       return "mend that, and the mirror goes on by itself; if the source is lost: lockstep mirror promote "
           + name
           + " --force"
