@@ -169,8 +169,10 @@ public final class MirrorWorker {
       throw new Outcome(
           ErrorCode.STALE_HANDLE, "its volume " + volume + " is not the one that was followed");
     }
+    // A write buffer for each volume would lie outside the budget.
+    ReplicationOptions unbuffered = options.replication.withWriteback(false);
     // Without delegations, each change of a name is durable when its call returns.
-    MountClient client = new MountClient(session, opened, options.replication, null, options.rules);
+    MountClient client = new MountClient(session, opened, unbuffered, null, options.rules);
     clients.put(session, client);
     Vfs vfs = client.serve(client.options(opened.getRoot(), false).withReadOnly(readOnly));
     return new VolumeTree(session, vfs, client.changes(), 0);

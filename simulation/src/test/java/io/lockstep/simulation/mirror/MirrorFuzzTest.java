@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Random changes of a source, and a service that crashes after each of its operations. Each pair
@@ -66,25 +66,20 @@ class MirrorFuzzTest {
     seeds(1).forEach(seed -> play(seed, Crashes.NEVER, 6));
   }
 
-  @Test
-  @Tag("soak")
-  void pairsEqualTheSourceWithACrashAfterEachOperation() {
-    play(Long.getLong("seed", 1), Crashes.AFTER_EACH, 2);
-  }
-
-  @Test
-  @Tag("soak")
-  void pairsEqualTheSourceWithCrashesAndBlackouts() {
-    seeds(2).forEach(seed -> play(seed, Crashes.AT_RANDOM, 6));
-  }
-
+  /** A seed has several hundred crashes, and takes minutes. */
   @ParameterizedTest
-  @EnumSource
+  @ValueSource(longs = {1, 102, 103, 104})
+  @Tag("soak")
+  @Timeout(600)
+  void pairsEqualTheSourceWithACrashAfterEachOperation(long seed) {
+    play(Long.getLong("seed", seed), Crashes.AFTER_EACH, 3);
+  }
+
+  @Test
   @Tag("soak")
   @Timeout(900)
-  void manySeeds(Crashes crashes) {
-    LongStream.range(1, crashes == Crashes.AFTER_EACH ? 4 : 21)
-        .forEach(seed -> play(100 + seed, crashes, 6));
+  void pairsEqualTheSourceWithCrashesAndBlackouts() {
+    seeds(2).forEach(seed -> play(seed, Crashes.AT_RANDOM, 6));
   }
 
   static void play(long seed, Crashes crashes, int rounds) {

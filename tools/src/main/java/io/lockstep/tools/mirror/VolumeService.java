@@ -47,8 +47,7 @@ final class VolumeService {
             from.volume(),
             MountRecord.hostName(),
             (int) ProcessHandle.current().pid(),
-            // A write buffer for each volume would lie outside the budget.
-            ReplicationOptions.DEFAULT.withWriteback(false),
+            ReplicationOptions.DEFAULT,
             new MountRules() {},
             new SecureRandom(),
             CHECKPOINT_NS,
