@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangeRow;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Failures of a round that random seeds meet too rarely, and what the check finds. */
 class MirrorScenesTest {
@@ -35,21 +37,21 @@ class MirrorScenesTest {
     stage.close();
   }
 
-  private SlowLink copyHalfAnImage() {
+  private SlowLink copyPartOfAnImage() {
     sites.checkpointNs(SECOND_NS);
     sites.follow(0);
     sites.judge();
     stage.write("image", 0, 12 * MIB);
     SlowLink link = new SlowLink(stage);
     sites.order(MirrorOrder.Kind.ROUND);
-    stage.cluster.await("half of it", 60, () -> stage.position().getOffset() > 6 * MIB);
+    stage.cluster.await("a third of it", 60, () -> stage.position().getOffset() > 4 * MIB);
     return link;
   }
 
   @Test
   void roundGoesOnWithinALargeFile() {
-    SlowLink link = copyHalfAnImage();
-    assertThat(sites.row().getRecord().getReport().getDoneBytes()).isGreaterThan(6L * MIB);
+    SlowLink link = copyPartOfAnImage();
+    assertThat(sites.row().getRecord().getReport().getDoneBytes()).isGreaterThan(4L * MIB);
     stage.restartService();
     sites.judge();
     assertThat(link.sizeBytes).isLessThan(14L * MIB);
@@ -74,7 +76,7 @@ class MirrorScenesTest {
   @Test
   @Tag("soak")
   void pausedServiceChangesNothingAfterItsSuccessor() {
-    copyHalfAnImage();
+    copyPartOfAnImage();
     stage.cluster.time().runUntil(stage.cluster.time().nowNs() + SECOND_NS / 2);
     sites.service(0).host().pause(200 * SECOND_NS);
     sites.start(sites.service(1));
@@ -90,7 +92,7 @@ class MirrorScenesTest {
   @Test
   @Tag("soak")
   void lostTargetOfAnUnfinishedRoundLeadsToAResync() {
-    copyHalfAnImage();
+    copyPartOfAnImage();
     sites.service(0).host().crash();
     SnapshotRecord target = sites.snapshots(sites.source()).get(1);
     DeleteSnapshot.Builder delete = DeleteSnapshot.newBuilder().setVolume(sites.source());
@@ -241,6 +243,25 @@ class MirrorScenesTest {
     sites.complete(MirrorOrder.Kind.RESYNC);
     sites.judge();
     sites.complete(MirrorOrder.Kind.CHECK);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void checkTakesNoOutageForADifference(boolean crash) {
+    stage.write("a", 0, 5000);
+    sites.follow(0);
+    sites.judge();
+    for (StorageNode node : stage.cluster.storages()) {
+      if (crash) {
+        node.killLosingUnsynced();
+      } else {
+        node.host().pause(100 * SECOND_NS);
+      }
+    }
+    stage.sleep(10);
+    sites.order(MirrorOrder.Kind.CHECK);
+    assertThat(sites.await(MirrorOrder.Kind.CHECK).getFailure()).isNotEmpty();
+    assertThat(sites.row().getRecord().getCheck().getDifference()).isEmpty();
   }
 
   @Test
