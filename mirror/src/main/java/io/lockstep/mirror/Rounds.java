@@ -165,10 +165,10 @@ final class Rounds {
     }
     masters.reportIdle();
     String result =
-        "%d files were %s"
-            .formatted(
-                end.getDoneFiles(),
-                base == null ? "compared, and mended where they differed" : "copied or updated");
+        (base == null
+                ? "the last round has compared %d files, and copied what differed"
+                : "the last round has copied or updated %d files")
+            .formatted(end.getDoneFiles());
     masters.end(end.getOrdersList(), "", result);
   }
 }

@@ -21,6 +21,7 @@ import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
 import java.util.Collection;
@@ -517,7 +518,11 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
           succession.restart(client.session());
           user.onSessionEnded(reason);
         }
-        if (!closed) {
+        SessionKind kind = request.getKind();
+        if (kind == SessionKind.MIRROR_WRITER || kind == SessionKind.MIRROR_READER) {
+          // The master never opens these again (P51).
+          refused = true;
+        } else if (!closed) {
           threads.starter().accept("session", MasterSession.this::reopen);
         }
       } else if (!closed) {
