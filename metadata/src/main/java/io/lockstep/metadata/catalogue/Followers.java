@@ -18,7 +18,6 @@ import io.lockstep.wire.message.SourceReply;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
@@ -123,15 +122,12 @@ public final class Followers {
   static void onCut(KvTransaction state, SessionRecord session, SnapshotRecord made) {
     long volume = session.getVolume();
     VolumeMirroring mirrors = new VolumeMirroring(state, volume);
-    List<SnapshotRecord> owned = owned(mirrors, session);
-    Optional<SnapshotRecord> kept =
-        mirrors
-            .pair(made.getMirror().getBase())
-            .filter(owned::contains)
-            .or(() -> VolumeMirroring.last(owned));
-    owned.stream()
-        .filter(each -> !each.equals(kept.orElseThrow()))
-        .forEach(each -> VolumeMirroring.maybeRetire(state, volume, each));
+    List<SnapshotRecord> owned = owned(mirrors, name(session));
+    mirrors
+        .pair(made.getMirror().getBase())
+        .filter(owned::contains)
+        .or(() -> VolumeMirroring.last(owned))
+        .ifPresent(kept -> keepOnly(state, volume, kept));
     long nowMs = made.getCreatedNs() / VolumeMirroring.MILLISECOND_NS;
     Pair.Builder pair = Pair.newBuilder().setId(made.getMirror().getPair()).setTakenMs(nowMs);
     pair.setDemoted(isDemoted(mirrors)).setFollower(name(session));
@@ -141,11 +137,11 @@ public final class Followers {
   }
 
   /** Also those that a restore has made unreadable. Oldest first. */
-  private static List<SnapshotRecord> owned(VolumeMirroring mirrors, SessionRecord session) {
+  private static List<SnapshotRecord> owned(VolumeMirroring mirrors, String follower) {
     return new Catalogue(mirrors.state())
         .snapshots(mirrors.volume()).getSnapshotsList().stream()
             .filter(each -> each.getState() == SnapshotRecord.State.READY)
-            .filter(each -> each.getPair().getFollower().equals(name(session)))
+            .filter(each -> each.getPair().getFollower().equals(follower))
             .toList();
   }
 
@@ -168,16 +164,34 @@ public final class Followers {
         .ifPresent(
             base -> {
               follower.setCopied(base.getPair());
+              adopt(state, session, base);
               if (base.getSnapshot() > record.getBaseSnapshot()) {
                 // This volume was promoted, and the way back no longer needs its last pair.
                 record.clearBaseSnapshot();
               }
-              owned(mirrors, session).stream()
+              owned(mirrors, name(session)).stream()
                   .filter(each -> each.getSnapshot() < base.getSnapshot())
                   .forEach(each -> VolumeMirroring.maybeRetire(state, volume, each));
             });
     VolumeMirroring.put(state, volume, with(record, follower));
     return MirrorSessions.endFormerReaders(state, session, Replies.OK);
+  }
+
+  /** A mirror that was revoked or dismissed comes back to the snapshot that it has left here. */
+  private static void adopt(KvTransaction state, SessionRecord session, SnapshotRecord base) {
+    if (base.getPair().getFollower().isEmpty() && base.getPair().getCommittedMs() == 0) {
+      SnapshotRecord.Builder owned = base.toBuilder();
+      owned.getPairBuilder().setFollower(name(session));
+      SnapshotOperations.replace(state, session.getVolume(), owned.build());
+    }
+  }
+
+  /** Deletes the follower's other snapshot: a former base, or a target that has never arrived. */
+  static void keepOnly(KvTransaction state, long volume, SnapshotRecord kept) {
+    String owner = kept.getPair().getFollower();
+    owned(new VolumeMirroring(state, volume), owner).stream()
+        .filter(each -> !owner.isEmpty() && !each.equals(kept))
+        .forEach(each -> VolumeMirroring.maybeRetire(state, volume, each));
   }
 
   /** Forgets followers. Their snapshots stay as ordinary ones, which the way back may need. */

@@ -147,6 +147,7 @@ public final class MirrorSwitches {
             .filter(each -> sourcePairs.contains(each.getPair().getId()))
             .toList();
     shutOutFormerMounts();
+    VolumeMirroring.last(common).ifPresent(it -> Followers.keepOnly(state, volume.getVolume(), it));
     Followers.dismiss(state, volume.getVolume(), record, follower -> true);
     record.setHasOwnWork(!empty).clearCheck().clearOrders();
     begin(State.JOINING, VolumeMirroring.last(common).map(SnapshotRecord::getSnapshot).orElse(0L));

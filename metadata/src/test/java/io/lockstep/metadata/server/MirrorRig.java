@@ -46,7 +46,7 @@ abstract class MirrorRig {
   final VolumeRow copy;
 
   /** The certificate of the mirror, at the source. */
-  final Holder siteB;
+  Holder siteB;
 
   private long ids = 1000;
 

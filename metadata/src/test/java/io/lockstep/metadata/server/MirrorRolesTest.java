@@ -313,7 +313,8 @@ class MirrorRolesTest extends MirrorRig {
     assertThat(names(photos, 0)).containsExactly("sent");
     assertThat(row.getNewestIsBase()).isTrue();
     assertThat(row.getNewest().getPair().getId()).isEqualTo(1);
-    assertThat(row.getPairCount()).as("the target that never arrived is no copy").isEqualTo(1);
+    assertThat(row.getPairCount()).isEqualTo(1);
+    assertThat(pairs("photos")).as("the target that never arrived").doesNotContain(2L);
     assertThat(snapshots("photos"))
         .filteredOn(each -> each.getName().equals(row.getRecord().getSavedAs()))
         .singleElement()
@@ -406,6 +407,23 @@ class MirrorRolesTest extends MirrorRig {
     master.ok(revoke.build());
     assertThat(rows()).isEmpty();
     ok(delete("photos", snapshots("photos").get(0), false));
+  }
+
+  @Test
+  void mirrorWithANewNameDeletesTheSnapshotOfItsOldOne() {
+    ok(ask(reader(), 1, 0));
+    Request.Builder revoke = Request.newBuilder();
+    revoke.getRevokeIdentityBuilder().setName("site-b");
+    master.ok(revoke.build());
+    assertThat(pairs("photos")).containsExactly(1L);
+
+    siteB = new Holder("site-c", siteB.grants());
+    long reader = reader();
+    ok(ask(reader, 2, 1));
+    ok(ask(reader, 0, 1));
+    ok(ask(reader, 0, 2));
+
+    assertThat(pairs("photos")).containsExactly(2L);
   }
 
   @Test

@@ -380,9 +380,13 @@ final class ClientCommand extends CommandGroup {
     @Override
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connectToDestroy()) {
-        boolean isMachine =
-            identities(connection).stream()
-                .anyMatch(row -> row.getName().equals(name) && !isClient(row));
+        List<IdentityRow> named =
+            identities(connection).stream().filter(row -> row.getName().equals(name)).toList();
+        boolean isMachine = named.stream().anyMatch(row -> !isClient(row));
+        boolean isMirror =
+            named.stream()
+                .flatMap(row -> row.getGrantsList().stream())
+                .anyMatch(GrantMessage::getMirror);
         if (isMachine && !force) {
           refuseIfNeeded(connection);
         }
@@ -394,14 +398,16 @@ final class ClientCommand extends CommandGroup {
                 .getRevokeIdentity()
                 .getSessionsCount();
         PrintWriter out = spec.commandLine().getOut();
-        out.println(
-            "revoked " + name + ", which had " + ended + (ended == 1 ? " mount" : " mounts"));
+        String had = ", which had " + ended + (ended == 1 ? " mount" : " mounts");
+        out.println("revoked " + name + (isMirror ? ", which was a mirror" : had));
         out.flush();
         PrintWriter err = spec.commandLine().getErr();
         err.println(
-            (ended > 0 ? "unsent work of those mounts is lost; " : "")
-                + "the name stays refused, but the machine can join under another one"
-                + (isMachine ? ", with its disks" : ""));
+            isMirror
+                ? "its snapshots stay, so that it can go on under another name; otherwise delete them (lockstep snapshot list VOLUME shows them)"
+                : (ended > 0 ? "unsent work of those mounts is lost; " : "")
+                    + "the name stays refused, but the machine can join under another one"
+                    + (isMachine ? ", with its disks" : ""));
         err.flush();
       }
       return 0;
