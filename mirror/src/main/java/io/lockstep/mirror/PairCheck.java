@@ -139,7 +139,12 @@ final class PairCheck implements ChangeWalk.Visitor {
     } catch (Outcome e) {
       throw new Outcome(e.code(), "the source cannot read its own file: " + e.getMessage());
     }
-    SortedSet<Long> differing = mirror.differing(inode, offset, wanted);
+    SortedSet<Long> differing;
+    try {
+      differing = mirror.differing(inode, offset, wanted);
+    } catch (Outcome e) {
+      throw new Outcome(e.code(), "the mirror cannot read its own file: " + e.getMessage());
+    }
     if (!differing.isEmpty()) {
       throw new Outcome(
           ErrorCode.CORRUPT, "the mirror has other bytes in the MiB at " + differing.first());
