@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.simulation.world.Chance;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.MirrorOrder;
+import io.lockstep.wire.message.MirrorPosition;
 import io.lockstep.wire.message.MirrorRow;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
@@ -172,14 +173,24 @@ class MirrorFuzzTest {
           });
     }
 
+    /** Without the parts that also change when work is only repeated. */
+    private static MirrorPosition place(MirrorPosition position) {
+      return position.toBuilder()
+          .clearDoneBytes()
+          .clearDoneFiles()
+          .clearStaging()
+          .clearBegunMs()
+          .build();
+    }
+
     private void strike() {
       count++;
       MirrorRow row = stage.sites.row();
       // A crash between a commit and the end of its order causes another round.
       Object now =
           List.of(
-              stage.position().toBuilder().clearDoneBytes().clearDoneFiles().clearStaging().build(),
-              row.getRecord().getCheck().getPosition(),
+              place(stage.position()),
+              place(MirrorStage.position(row.getRecord().getCheck().getPosition())),
               row.getRecord().getOrdersList());
       int allowed = tries.merge(now, 1, Integer::sum);
       stage

@@ -3,6 +3,7 @@ package io.lockstep.simulation.mirror;
 import static io.lockstep.simulation.work.Application.CALLER;
 import static io.lockstep.simulation.work.Application.bytes;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Files;
@@ -132,8 +133,12 @@ final class MirrorStage implements AutoCloseable {
 
   /** Where the open round stands. */
   MirrorPosition position() {
+    return position(sites.row().getRecord().getRound().getPosition());
+  }
+
+  static MirrorPosition position(ByteString logged) {
     try {
-      return MirrorPosition.parseFrom(sites.row().getRecord().getRound().getPosition());
+      return MirrorPosition.parseFrom(logged);
     } catch (InvalidProtocolBufferException e) {
       throw new AssertionError(e);
     }
