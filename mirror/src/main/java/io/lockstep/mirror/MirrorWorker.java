@@ -49,7 +49,7 @@ public final class MirrorWorker {
       MountRules rules,
       RandomGenerator random,
       long checkpointNs,
-      CopyBudget budget) {}
+      ServiceBudget budget) {}
 
   private static final Logger LOG = LoggerFactory.getLogger(MirrorWorker.class);
   private static final long POLL_NS = TimeUnit.SECONDS.toNanos(1);

@@ -13,7 +13,7 @@ record Sites(
     VolumeTree mirror,
     MirrorMasters masters,
     LinkPacer link,
-    CopyBudget budget,
+    ServiceBudget budget,
     Threads threads,
     long checkpointNs) {
   /** For one round, or one part of a check. */

@@ -30,7 +30,7 @@ final class TaskGroup {
 
   private final Threads threads;
   private final LinkPacer link;
-  private final CopyBudget budget;
+  private final ServiceBudget budget;
 
   /** Confined to the walking thread. */
   private final List<Postponed> postponed = new ArrayList<>();
@@ -49,7 +49,7 @@ final class TaskGroup {
   @GuardedBy("lock")
   private CompletableFuture<Void> nextEnd = new CompletableFuture<>();
 
-  TaskGroup(Threads threads, LinkPacer link, CopyBudget budget) {
+  TaskGroup(Threads threads, LinkPacer link, ServiceBudget budget) {
     this.budget = budget;
     this.threads = threads;
     this.link = link;

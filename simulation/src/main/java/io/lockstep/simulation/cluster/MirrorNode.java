@@ -5,8 +5,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.client.MasterSession;
 import io.lockstep.fs.client.MountRules;
 import io.lockstep.fs.vfs.Threads;
-import io.lockstep.mirror.CopyBudget;
 import io.lockstep.mirror.MirrorWorker;
+import io.lockstep.mirror.ServiceBudget;
 import io.lockstep.simulation.world.Fibers;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimLanes;
@@ -74,7 +74,7 @@ public final class MirrorNode {
             new MountRules() {},
             random,
             checkpointNs,
-            new CopyBudget());
+            new ServiceBudget());
     fibers.start(host, "mirror", () -> serve(options));
   }
 

@@ -3,7 +3,7 @@ package io.lockstep.tools.mirror;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.Outcome;
-import io.lockstep.mirror.CopyBudget;
+import io.lockstep.mirror.ServiceBudget;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -58,7 +58,7 @@ public final class MirrorService implements AutoCloseable {
   private final OwnCluster cluster;
   private final AgentThread.FailureHandler onBug;
   private final Map<Long, Tries> volumes = new HashMap<>();
-  private final CopyBudget budget = new CopyBudget();
+  private final ServiceBudget budget = new ServiceBudget();
   private final CountDownLatch closing = new CountDownLatch(1);
   private final Thread thread = DaemonThreads.unstarted("mirrors", this::run);
   private String complaint = "";

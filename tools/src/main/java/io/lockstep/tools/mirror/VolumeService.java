@@ -5,8 +5,8 @@ import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.client.MountRules;
 import io.lockstep.fs.vfs.Threads;
-import io.lockstep.mirror.CopyBudget;
 import io.lockstep.mirror.MirrorWorker;
+import io.lockstep.mirror.ServiceBudget;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterAddress;
@@ -35,7 +35,7 @@ final class VolumeService {
       String volume,
       Source from,
       ClusterAddress own,
-      CopyBudget budget,
+      ServiceBudget budget,
       AgentThread.FailureHandler onBug)
       throws UserError {
     Credentials secret = SecretFile.read(own.secretFile());
