@@ -119,6 +119,21 @@ class MirrorRolesMutantTest {
   }
 
   @Test
+  void baseThatNobodyAdoptsIsCaught() {
+    Patch.of(CATALOGUE + "Followers", "adopt(state, session, base);", "")
+        .assertCaughtBy(
+            () -> new MirrorRolesTest().mirrorWithANewNameDeletesTheSnapshotOfItsOldOne());
+  }
+
+  @Test
+  void targetThatOutlivesAFailoverIsCaught() {
+    Patch.of(
+            CATALOGUE + "MirrorSwitches", "Followers.keepOnly(state, volume.getVolume(), it)", "{}")
+        .assertCaughtBy(
+            () -> new MirrorRolesTest().wayBackSavesUnsentWorkAndRevertsToTheCommonPair());
+  }
+
+  @Test
   void leaderThatWaitsForAMirrorIsCaught() {
     Patch.of(CATALOGUE + "MasterState", "session.getKind() != SessionKind.MIRROR_READER", "true")
         .assertCaughtBy(() -> new MirrorRolesTest().remoteSessionDelaysNoLeaderAndBlocksNoRevert());
