@@ -60,7 +60,7 @@ final class MirrorOrderCommands {
       name = "sync",
       description = {
         "Brings a mirror up to date now, and waits for that.",
-        "The source makes at most one snapshot a minute for it. " + GOES_ON
+        "By default, the source makes at most one snapshot a minute for it. " + GOES_ON
       },
       footer = {"", "Example: lockstep mirror sync photos"})
   static final class Sync extends Order {
