@@ -118,6 +118,19 @@ class MirrorCommandsIT extends TwoClusters {
   }
 
   @Test
+  void expiredTokenChangesNothing() throws Exception {
+    String follow = "lockstep mirror follow $v " + token(a, "b");
+
+    a.types(daysLater(2) + "lockstep cluster restart");
+    try {
+      refuses(b, follow, "nothing was changed", "has expired", "client add NAME --mirror");
+      refuses(b, "lockstep volume info $v", "no volume");
+    } finally {
+      a.types("lockstep cluster restart");
+    }
+  }
+
+  @Test
   void firstCopyShowsItsProgressAndCanBePromotedAsItIs() throws Exception {
     a.types("head -c 40M /dev/urandom >~/files/zz-large");
     String follow = "lockstep mirror follow $v " + token(a, "b") + " --replicas 1 --rate 1MiB/s";

@@ -75,13 +75,12 @@ class MirrorFaultsIT extends TwoClusters {
     kill(MIRROR, "mirror");
 
     b.types(
-        """
-        export LD_PRELOAD=$(ls /usr/lib{/*,64,}/faketime/libfaketimeMT.so.1 2>/dev/null | head -1)
-        export FAKETIME=+70d FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0
-        lockstep mirror run --log-file ~/later.log &>/dev/null &
-        timeout 120 sh -c 'until grep -qs "is renewed" ~/later.log; do sleep 1; done'
-        found=$?; kill $!; wait; cat ~/later.log; exit $found
-        """);
+        daysLater(70)
+            + """
+            lockstep mirror run --log-file ~/later.log &>/dev/null &
+            timeout 120 sh -c 'until grep -qs "is renewed" ~/later.log; do sleep 1; done'
+            found=$?; kill $!; wait; cat ~/later.log; exit $found
+            """);
 
     b.types("lockstep cluster start");
     a.types("echo later >~/files/note");

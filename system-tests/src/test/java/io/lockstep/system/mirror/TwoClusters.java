@@ -114,6 +114,15 @@ abstract class TwoClusters {
     assertThat(tree(b, "latest/")).isEqualTo(tree(a, ""));
   }
 
+  /** Lines of a script that set the clock ahead for all programs that it then starts. */
+  static String daysLater(int days) {
+    return """
+    export LD_PRELOAD=$(ls /usr/lib{/*,64,}/faketime/libfaketimeMT.so.1 2>/dev/null | head -1)
+    export FAKETIME=+%dd FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0
+    """
+        .formatted(days);
+  }
+
   /** The bytes that the source has sent to other machines. */
   static long sent() throws Exception {
     return a.types("PATH=$PATH:/usr/sbin; ip -j -s link show eth0")
