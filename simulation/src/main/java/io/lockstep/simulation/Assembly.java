@@ -56,6 +56,7 @@ final class Assembly {
   private final FaultRounds faults;
   private final Operator operator;
   private final AgedFile aged;
+  private final DelegationWatch delegations;
 
   private Assembly(Recipe recipe, Run run) {
     this.recipe = recipe;
@@ -65,6 +66,7 @@ final class Assembly {
     this.faults = new FaultRounds(run, pool, recipe.faults());
     this.aged = new AgedFile(run, pool);
     this.operator = new Operator(run);
+    this.delegations = new DelegationWatch(run);
   }
 
   /**
@@ -94,7 +96,7 @@ final class Assembly {
     addIf(
         has(Feature.RELAYS) && (has(Workload.BURSTS) || has(Workload.SHARED_FILES)),
         () -> new StreamWork.Board(run, pool));
-    addIf(has(Workload.TREES), () -> new TreeWork.Board(run, pool));
+    addIf(has(Workload.TREES), () -> new TreeWork.Board(run, pool, delegations::wasMadeBehind));
     addIf(has(Workload.SCANS), () -> new ScanWork.Board(run, pool));
     addIf(has(Workload.IMAGES), () -> new ImageWork.Board(pool));
     addIf(
@@ -146,7 +148,7 @@ final class Assembly {
 
   private void addCheckers() {
     add(new InvariantWatch(run));
-    add(new DelegationWatch(run));
+    add(delegations);
     add(snapshots);
     add(new CallCheck(run, pool));
     add(new ReplicaCheck(run, recipe.faults().contains(Fault.BIT_FLIP) || has(Workload.AGED_FILE)));

@@ -8,6 +8,7 @@ import io.lockstep.simulation.run.Run;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.DelegateReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.HashSet;
@@ -26,6 +27,9 @@ public final class DelegationWatch implements Part {
   /** The heirs that have not sent all their late changes. */
   private final Set<Long> late = new HashSet<>();
 
+  /** The grants that have reserved inode numbers for a mount. */
+  private final Set<DelegateReply> reservations = new HashSet<>();
+
   public DelegationWatch(Run run) {
     findings = run.findings();
     run.variants().withPeers((role, peers) -> role.equals("mount") ? watching(peers) : peers);
@@ -34,6 +38,12 @@ public final class DelegationWatch implements Part {
   /** How many such changes the master has confirmed. */
   public int changes() {
     return changes;
+  }
+
+  /** Whether a mount has numbered this inode itself, and so has answered its creation itself. */
+  public boolean wasMadeBehind(long inode) {
+    return reservations.stream()
+        .anyMatch(grant -> grant.getFirstInode() <= inode && inode < grant.getEndInode());
   }
 
   private PeerDirectory watching(PeerDirectory peers) {
@@ -58,6 +68,9 @@ public final class DelegationWatch implements Part {
   }
 
   private void onReply(Request request, Reply reply) {
+    if (reply.hasDelegate()) {
+      reservations.add(reply.getDelegate());
+    }
     if (reply.getSession().getInherited() != 0) {
       late.add(reply.getSession().getSession());
     } else if (Replies.isOk(reply)

@@ -49,9 +49,6 @@ final class TreeBuild {
   int answered;
   int synced;
 
-  /** Whether the mount has answered the directory's own mkdir without asking the master (P18). */
-  boolean madeBehind;
-
   /** Begins in a directory that the mount has made under this session. */
   TreeBuild(String name, long directory, MountNode mount, long session, Random chance) {
     this.name = name;

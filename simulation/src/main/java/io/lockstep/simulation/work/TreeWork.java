@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -43,9 +44,14 @@ public final class TreeWork implements Application.Work {
     private final Findings findings;
     private final ApplicationPool pool;
     private final VirtualTime time;
+    private final LongPredicate madeBehind;
     private int named;
 
-    public Board(Run run, ApplicationPool pool) {
+    /**
+     * @param madeBehind whether a mount has created this inode without asking the master (P18)
+     */
+    public Board(Run run, ApplicationPool pool, LongPredicate madeBehind) {
+      this.madeBehind = madeBehind;
       this.findings = run.findings();
       this.pool = pool;
       this.time = run.cluster().time();
@@ -133,7 +139,7 @@ public final class TreeWork implements Application.Work {
             "cannot be read after the faults: " + e.code() + " " + e.getMessage(),
             () ->
                 e.code() == ErrorCode.NOT_FOUND
-                    && build.madeBehind
+                    && board.madeBehind.test(build.directory)
                     && build.synced == 0
                     && build.mayHaveLostNames());
       }
@@ -168,11 +174,10 @@ public final class TreeWork implements Application.Work {
     String name = "tree" + ++board.named;
     long session = app.mount.session();
     long parent = board.shared[app.chance.nextInt(board.shared.length)];
-    long beginNs = vfs.clock().nowNs();
     long directory = vfs.makeDirectory(CALLER, parent, Application.bytes(name), 0755).getInode();
     TreeBuild build = new TreeBuild(name, directory, app.mount, session, app.chance);
-    build.madeBehind = vfs.clock().nowNs() == beginNs;
     board.builds.add(build);
+    app.note(name + (board.madeBehind.test(directory) ? ": made behind" : ": made by the master"));
     Files.Created open = null;
     try {
       for (TreeBuild.Step step : build.steps) {
