@@ -29,34 +29,33 @@
   </modules>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
-    <!-- Newest versions whose files all resolve; several newer ones are listed but incomplete. -->
     <assertj.version>3.27.7</assertj.version>
-    <archunit.version>1.5.0</archunit.version>
-    <awaitility.version>4.3.0</awaitility.version>
+    <archunit.version>1.5.1</archunit.version>
+    <awaitility.version>4.4.1</awaitility.version>
     <bouncycastle.version>1.87</bouncycastle.version>
-    <errorprone.version>2.42.0</errorprone.version>
-    <!-- The last one that Spotless accepts on Java 17. -->
-    <google-java-format.version>1.28.0</google-java-format.version>
-    <grpc.version>1.85.1</grpc.version>
-    <jackson.version>2.23.0</jackson.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <google-java-format.version>2.0.0</google-java-format.version>
+    <grpc.version>1.86.0</grpc.version>
+    <jackson.version>3.3.1</jackson.version>
     <jnr-ffi.version>2.3.7</jnr-ffi.version>
     <jnr-fuse.version>0.5.8</jnr-fuse.version>
     <jspecify.version>1.0.1</jspecify.version>
-    <junit.version>5.14.4</junit.version>
+    <junit.version>6.1.3</junit.version>
     <lincheck.version>3.7</lincheck.version>
-    <logback.version>1.6.8</logback.version>
-    <micrometer.version>1.18.0</micrometer.version>
+    <logback.version>1.6.10</logback.version>
+    <micrometer.version>1.18.1</micrometer.version>
     <netty.version>4.2.22.Final</netty.version>
     <picocli.version>4.7.7</picocli.version>
     <progressbar.version>0.10.2</progressbar.version>
-    <protobuf.version>4.36.2</protobuf.version>
-    <ratis.version>3.3.0</ratis.version>
-    <rocksdb.version>11.8.1</rocksdb.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <ratis.version>3.3.1</ratis.version>
+    <rocksdb.version>11.14.0</rocksdb.version>
     <slf4j.version>2.0.20</slf4j.version>
+    <snakeyaml.version>2.7</snakeyaml.version>
 
     <!--
       Error Prone is one javac argument so that the profile `fast` can replace it. With -Werror each
@@ -95,7 +94,6 @@
       -Xep:TruthConstantAsserts:OFF -Xep:TruthGetOrDefault:OFF -Xep:TruthIncompatibleType:OFF -Xep:TypeEquals:OFF
       -Xep:UnnecessaryAssignment:OFF -Xep:UnnecessaryCheckNotNull:OFF -Xep:UnnecessaryCopy:OFF
       -Xep:UnnecessaryMethodInvocationMatcher:OFF -Xep:UnnecessaryQualifier:OFF -Xep:WakelockReleasedDangerously:OFF
-      -Xep:WithSignatureDiscouraged:OFF
 
       -Xep:CompileTimeConstant:OFF -Xep:ForOverride:OFF -Xep:Immutable:OFF -Xep:IncompatibleArgumentType:OFF
       -Xep:InlineMeInliner:OFF -Xep:InlineMeValidator:OFF -Xep:MustBeClosedChecker:OFF -Xep:RestrictedApi:OFF
@@ -103,13 +101,10 @@
       -Xep:AlmostJavadoc:OFF -Xep:BooleanLiteral:OFF -Xep:InlineFormatString:OFF -Xep:InlineTrivialConstant:OFF
       -Xep:NonApiType:OFF -Xep:NotJavadoc:OFF -Xep:SameNameButDifferent:OFF -Xep:StringConcatToTextBlock:OFF
     </lint.errorprone.idle>
-    <lint.javac>-Xlint:all</lint.javac>
 
-    <!-- JVM flags that only some Java versions know; set by the profiles below. -->
-    <test.jvm.flags/>
     <test.agent/>
     <test.heap>512m</test.heap>
-    <test.jvm>-ea -Xms512m -Xmx${test.heap} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Dfile.encoding=UTF-8 -Dio.netty.leakDetection.level=paranoid -Dio.netty.leakDetection.targetRecords=0</test.jvm>
+    <test.jvm>-ea -Xms512m -Xmx${test.heap} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.lang=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dio.netty.leakDetection.targetRecords=0</test.jvm>
     <!--
       Without the second compiler of the JVM: most tests end before it has paid off, and it would be
       two thirds of their work. The soak takes both. With one compiler the JVM would
@@ -176,7 +171,7 @@
         <scope>import</scope>
       </dependency>
       <dependency>
-        <groupId>com.fasterxml.jackson</groupId>
+        <groupId>tools.jackson</groupId>
         <artifactId>jackson-bom</artifactId>
         <version>${jackson.version}</version>
         <type>pom</type>
@@ -208,6 +203,11 @@
         <groupId>ch.qos.logback</groupId>
         <artifactId>logback-classic</artifactId>
         <version>${logback.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.yaml</groupId>
+        <artifactId>snakeyaml</artifactId>
+        <version>${snakeyaml.version}</version>
       </dependency>
       <dependency>
         <groupId>org.rocksdb</groupId>
@@ -271,7 +271,7 @@
       </dependency>
       <dependency>
         <groupId>com.tngtech.archunit</groupId>
-        <artifactId>archunit-junit5</artifactId>
+        <artifactId>archunit-junit6</artifactId>
         <version>${archunit.version}</version>
       </dependency>
       <dependency>
@@ -359,7 +359,8 @@
             <parameters>true</parameters>
             <proc>none</proc>
             <compilerArgs>
-              <arg>${lint.javac}</arg>
+              <!-- The code that protoc makes fails the last two. Nothing uses Java's serialization, and Error Prone finds fall-throughs. -->
+              <arg>-Xlint:all,-this-escape,-serial,-fallthrough</arg>
               <arg>-Werror</arg>
               <!-- Otherwise the JVM generates code for each concatenation when it first runs, which slows every start. -->
               <arg>-XDstringConcat=inline</arg>
@@ -379,7 +380,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
-          <version>3.5.0</version>
+          <version>3.5.1</version>
           <configuration>
             <skipIfEmpty>false</skipIfEmpty>
           </configuration>
@@ -387,29 +388,29 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-install-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-deploy-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-site-plugin</artifactId>
-          <version>3.21.0</version>
+          <version>3.22.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-dependency-plugin</artifactId>
-          <version>3.9.0</version>
+          <version>3.11.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
-            <argLine>${test.jvm} ${test.compiler} -Djava.io.tmpdir=${test.files} ${test.jvm.flags} ${test.agent}</argLine>
+            <argLine>${test.jvm} ${test.compiler} -Djava.io.tmpdir=${test.files} ${test.agent}</argLine>
             <forkCount>${test.forks}</forkCount>
             <!-- Without a locale, Java cannot speak of names beyond ASCII. -->
             <environmentVariables>
@@ -425,9 +426,9 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-failsafe-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
-            <argLine>${test.jvm} ${test.compiler} ${test.jvm.flags}</argLine>
+            <argLine>${test.jvm} ${test.compiler}</argLine>
             <!-- Classes that share a cluster come in the same order on every machine. -->
             <runOrder>alphabetical</runOrder>
             <!-- As the launcher does, for commands that run inside the tests' JVM. -->
@@ -445,12 +446,12 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-enforcer-plugin</artifactId>
-          <version>3.6.2</version>
+          <version>3.8.0</version>
         </plugin>
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
-          <version>3.11.0</version>
+          <version>3.12.0</version>
           <configuration>
             <java>
               <includes>
@@ -467,9 +468,9 @@
         <plugin>
           <groupId>io.github.ascopes</groupId>
           <artifactId>protobuf-maven-plugin</artifactId>
-          <version>3.10.2</version>
+          <version>5.1.14</version>
           <configuration>
-            <protocVersion>${protobuf.version}</protocVersion>
+            <protoc>${protobuf.version}</protoc>
           </configuration>
         </plugin>
       </plugins>
@@ -488,10 +489,10 @@
             <configuration>
               <rules>
                 <requireMavenVersion>
-                  <version>[3.8.7,)</version>
+                  <version>[3.10,)</version>
                 </requireMavenVersion>
                 <requireJavaVersion>
-                  <version>[17,)</version>
+                  <version>[25,)</version>
                 </requireJavaVersion>
                 <dependencyConvergence/>
               </rules>
@@ -581,43 +582,6 @@
           </plugin>
         </plugins>
       </build>
-    </profile>
-
-    <!-- Java 17 does not know this category, so the gate could not hold it there. -->
-    <profile>
-      <id>java-21-and-later</id>
-      <activation>
-        <jdk>[21,)</jdk>
-      </activation>
-      <properties>
-        <lint.javac>-Xlint:all,-this-escape</lint.javac>
-      </properties>
-    </profile>
-
-    <!--
-      JVM flags that Java 17 does not know. The formatter that runs on 17 does
-      not run here, and the sources are the same: the gate checks their format on 17.
-    -->
-    <profile>
-      <id>java-23-and-later</id>
-      <activation>
-        <jdk>[23,)</jdk>
-      </activation>
-      <properties>
-        <spotless.check.skip>true</spotless.check.skip>
-        <test.jvm.flags>--sun-misc-unsafe-memory-access=allow</test.jvm.flags>
-      </properties>
-    </profile>
-
-    <!-- The last Error Prone that runs on Java 17 is older than these compilers, and crashes that of Java 27. -->
-    <profile>
-      <id>java-26-and-later</id>
-      <activation>
-        <jdk>[26,)</jdk>
-      </activation>
-      <properties>
-        <lint.errorprone>-XDerrorprone=off</lint.errorprone>
-      </properties>
     </profile>
   </profiles>
 </project>

@@ -15,7 +15,7 @@
   <description>The whole cluster in one thread on virtual time, and the module rules. Test-only.</description>
 
   <properties>
-    <agent.version>1.14.12</agent.version>
+    <agent.version>1.18.18</agent.version>
     <!-- The disks of a simulated cluster are in the heap. -->
     <test.heap>1g</test.heap>
     <!-- These tests run one at a time, so a patch can redefine the loaded classes (src/test/mutants.md). -->
@@ -60,7 +60,7 @@
       <artifactId>picocli</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
+      <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
     <dependency>

@@ -17,10 +17,6 @@ jobs:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        java: [17, 21, 25]
     steps:
       # The rolling upgrade builds the last release from the history.
       - uses: actions/checkout@v4
@@ -29,7 +25,10 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: ${{ matrix.java }}
+          java-version: 25
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: sudo env "JAVA_HOME=$JAVA_HOME" "PATH=$PATH" .ci/run
 
   soak:
@@ -43,5 +42,8 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: sudo env "JAVA_HOME=$JAVA_HOME" "PATH=$PATH" ./verify --soak next

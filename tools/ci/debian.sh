@@ -1,11 +1,18 @@
 # A fresh Debian 12, or the release named by DEBIAN_SUITE, for the scripts in this directory. Sourced after common.sh, in namespaces of their own for mounts and processes.
 
+own_suite() (source /etc/os-release && echo "${VERSION_CODENAME:-sid}")
+
+# The one that this machine uses.
+debian_mirror() {
+  apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' "Codename: $(own_suite)" 2>/dev/null | grep -m1 /debian/ || echo http://deb.debian.org/debian
+}
+
 # make_debian ROOT PACKAGE,...: makes it unless it is there, and mounts what programs in it need. Sets `root`.
 make_debian() {
   root=$1
   local mirror own suite=${DEBIAN_SUITE:-bookworm}
-  own=$(source /etc/os-release && echo "${VERSION_CODENAME:-sid}")
-  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' "Codename: $own" 2>/dev/null | grep -m1 /debian/ || echo http://deb.debian.org/debian)
+  own=$(own_suite)
+  mirror=$(debian_mirror)
   if [[ ! -e $root/etc/debian_version ]]; then
     say "making a Debian $suite in $root from $mirror"
     debootstrap --variant=minbase --include="$2" "$suite" "$root" "$mirror" >"$root.log" 2>&1 ||

@@ -35,8 +35,6 @@ clean_head() {
 # remember_checked COMMIT: takes what clean_head printed before the checks. They say nothing about a commit if they saw other files.
 remember_checked() { [[ -z $1 || $1 != "$(clean_head)" ]] || echo "$1" >>"$(checked_file)"; }
 
-has_formatter() { ((${java_major:?} < 23)); }
-
 # run_formatter check|apply [COMMIT]
 run_formatter() { run_maven format.log -q "com.diffplug.spotless:spotless-maven-plugin:$1" ${2:+"-DratchetFrom=$2"}; }
 
@@ -56,10 +54,10 @@ static_checks() {
   local verdict=0 head others
   head=$(clean_head)
   say "the static checks cover all files${1:+ that have changed since ${1:0:8}}"
-  { "$top/tools/scripts/lint" "${1:-}" && if has_formatter; then run_formatter check "${1:-}"; fi; } </dev/null &
+  { "$top/tools/scripts/lint" "${1:-}" && run_formatter check "${1:-}"; } </dev/null &
   others=$!
   error_prone "${1:-}" || verdict=1
   wait "$others" || verdict=1
-  if ((verdict == 0)) && has_formatter; then remember_checked "$head"; fi
+  if ((verdict == 0)); then remember_checked "$head"; fi
   return "$verdict"
 }

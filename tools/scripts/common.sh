@@ -15,7 +15,8 @@ as_root() {
 need() { $1 || missing+=("$2"); }
 has() { command -v "$1" >/dev/null; }
 has_javac() (find_java_with javac)
-has_mvn() { has mvn; }
+has_mvn() (has_javac && use_jdk && [[ $(cd / && mvn -B -v 2>/dev/null) =~ Apache\ Maven\ (3\.[1-9][0-9]|[4-9])\. ]])
+has_node() { has npm && [[ $(node --version 2>/dev/null) =~ ^v([0-9]+) ]] && ((BASH_REMATCH[1] >= 26)); }
 has_fusermount() { has fusermount3 || has fusermount; }
 has_fio() { has fio; }
 has_rsync() { has rsync; }
@@ -35,13 +36,10 @@ has_postgres() { compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; }
 has_gcc() { has gcc; }
 has_libc_headers() { [[ -e /usr/include/dlfcn.h ]]; }
 
-# Debian 12 has the first, Debian 13 and testing the other two.
-any_jdk='openjdk-17-jdk-headless | openjdk-21-jdk-headless | openjdk-25-jdk-headless'
-need_build_tools() { need has_javac "$any_jdk"; need has_mvn maven; }
 # Root mounts by itself, also from fstab: mount(8) finds mount.fuse.lockstep, and needs no mount.fuse.
 need_mount_tools() { ((EUID == 0)) || need has_fusermount fuse3; }
 need_backup_tools() { need "has restic" restic; need "has setpriv" util-linux; }
-need_browser() { need "has chromium" chromium; need "has npm" npm; }
+need_browser() { need "has chromium" chromium; }
 need_test_tools() {
   need_backup_tools; need_browser; need has_fusermount fuse3
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
@@ -85,7 +83,7 @@ need_databases() {
 package_name() {
   case $1:$2 in
     dnf:openjdk-*) echo java-25-openjdk-devel ;;
-    pacman:openjdk-*) echo jdk21-openjdk ;;
+    pacman:openjdk-*) echo jdk25-openjdk ;;
     dnf:iproute2) echo iproute iproute-tc ;;
     dnf:iptables) echo iptables-nft ;;
     dnf:libc6-dev) echo glibc-devel ;;
@@ -132,6 +130,55 @@ install_missing() {
   hash -r
 }
 
+# Java, Maven and Node.js go here if the system's packages are too old. All users can read it, and daemons may rely on it.
+toolchain=/usr/local/lib/lockstep-toolchain
+use_toolchain() { [[ ! -d $toolchain/bin ]] || PATH=$toolchain/bin:$PATH; }
+use_toolchain
+
+# link_tools PROGRAM...: puts only these on the path, and not the libraries' programs beside them.
+link_tools() { as_root install -d "$toolchain/bin" && as_root ln -sf -t "$toolchain/bin" "$@" && use_toolchain; }
+
+# from_conda_forge PACKAGE VERSION
+from_conda_forge() (
+  umask 022
+  say "installing from conda-forge into $toolchain/$1: $1 $2"
+  as_root "$(command -v micromamba)" create -q -y -p "$toolchain/$1" -c conda-forge "$1=$2" >&2 || die "micromamba could not install $1"
+)
+
+install_jdk() {
+  ! has_javac || return 0
+  local missing=(openjdk-25-jdk-headless)
+  if has micromamba && [[ -z $(apt-cache madison "${missing[0]}" 2>/dev/null) ]]; then
+    from_conda_forge openjdk 25
+  else
+    (install_missing) || die "Lockstep needs a JDK 25: install one, such as Temurin, or install micromamba, which gets it from conda-forge"
+  fi
+}
+
+# An older Maven fetches the right one, from the repository that its settings name.
+install_maven() {
+  ! has_mvn || return 0
+  local missing=() version=3.10.3
+  need "has mvn" maven; install_missing
+  say "installing Maven $version into $toolchain/maven"
+  (
+    work=$(mktemp -d) && cd "$work" && use_jdk || exit
+    trap 'rm -rf "$work"' EXIT
+    mvn -B -q org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
+      -Dartifact="org.apache.maven:apache-maven:$version:tar.gz:bin" -DoutputDirectory=. >&2 &&
+      as_root install -d "$toolchain/maven" && as_root tar -xzf ./*.tar.gz --no-same-owner --strip-components=1 -C "$toolchain/maven"
+  ) || die "could not fetch Maven $version: put Maven 3.10 or newer on the path"
+  link_tools "$toolchain/maven/bin/mvn"
+}
+
+install_build_tools() { install_jdk && install_maven; }
+
+install_node() {
+  ! has_node || return 0
+  has micromamba || die "the console's checks need Node.js 26 with npm: install it, or install micromamba, which gets it from conda-forge"
+  from_conda_forge nodejs 26 && link_tools "$toolchain"/nodejs/bin/{node,npm}
+}
+
 # Installs what checks and tests the page of the console, in the versions of its lock file.
 install_page_tools() (
   cd "$top/console" && exec 5<package.json && flock 5 || exit
@@ -140,47 +187,34 @@ install_page_tools() (
   npm ci --no-audit --no-fund >&2 && cp package-lock.json node_modules/.installed
 )
 
-# The Java to run with, in `java`, and its major version, in `java_major`: LOCKSTEP_JAVA, JAVA_HOME, the path, /usr/lib/jvm.
+# The Java to run with, in `java`, and its major version, in `java_major`: LOCKSTEP_JAVA, JAVA_HOME, the path, /usr/lib/jvm, the toolchain.
 find_java() { find_java_with java; }
 
 # After find_java: says so if it had to pass over JAVA_HOME.
 warn_of_java_home() {
   [[ -z ${JAVA_HOME:-} || -n ${LOCKSTEP_JAVA:-} || $java -ef $JAVA_HOME/bin/java ]] ||
-    say "warning: JAVA_HOME ($JAVA_HOME) holds no Java 17 or newer; using $java"
+    say "warning: JAVA_HOME ($JAVA_HOME) holds no Java 25 or newer; using $java"
 }
 
 # The same as find_java, for a Java that can build, which Maven then finds in JAVA_HOME. The one on the path may be a newer JRE without a compiler.
 use_jdk() {
-  find_java_with javac || die "no JDK 17 or newer found; set JAVA_HOME"
+  find_java_with javac || die "no JDK 25 or newer found; set JAVA_HOME"
   export JAVA_HOME=${java%/bin/java}
 }
 
 find_java_with() {
   local candidate release
-  for candidate in "${LOCKSTEP_JAVA:-}" "${JAVA_HOME:+$JAVA_HOME/bin/java}" "$(command -v java || true)" /usr/lib/jvm/*/bin/java; do
+  for candidate in "${LOCKSTEP_JAVA:-}" "${JAVA_HOME:+$JAVA_HOME/bin/java}" "$(command -v java || true)" /usr/lib/jvm/*/bin/java \
+    "$toolchain/openjdk/lib/jvm/bin/java"; do
     [[ -n $candidate && -x $candidate ]] || continue
     candidate=$(readlink -f "$candidate")
     [[ -x ${candidate%java}$1 ]] || continue
     release=${candidate%/bin/java}/release
     [[ -r $release && $(<"$release") =~ JAVA_VERSION=\"([0-9]+) ]] || continue
     java_major=${BASH_REMATCH[1]}
-    ((java_major >= 17)) && { java=$candidate; return 0; }
+    ((java_major >= 25)) && { java=$candidate; return 0; }
   done
   return 1
-}
-
-# The JDK that a package takes its runtime from, as find_java gives it. Unless LOCKSTEP_JAVA or JAVA_HOME has chosen one, that is a
-# JDK 25 under /usr/lib/jvm if there is one, because only Java 25 or newer can be trained (tools/package/train).
-find_package_java() {
-  local jlink
-  if [[ -z ${LOCKSTEP_JAVA:-}${JAVA_HOME:-} ]]; then
-    for jlink in /usr/lib/jvm/*/bin/jlink; do
-      [[ $("$jlink" --version 2>/dev/null) =~ ^25($|[^0-9]) ]] || continue
-      LOCKSTEP_JAVA=${jlink%jlink}java find_java
-      return
-    done
-  fi
-  find_java
 }
 
 # Puts the options in `jvm` into the file $1 and leaves `jvm` with its name only, so that the list of processes reads like
@@ -290,7 +324,7 @@ make_archive() {
 # Adds all of our own classes, or the first write and the first recall would wait for hundreds of them.
 # Leaves out Bouncy Castle and its two users: Java archives nothing of a signed jar, but would spend seconds on the signature.
 classes_to_archive() {
-  # Java 21 numbers the classes of each list, and refuses a number that comes twice. Java 25 adds constants, which differ between lists.
+  # Java numbers the classes of each list, and refuses a number that comes twice. It also adds constants, which differ between lists.
   { sed -sE '$d; / source: |^@cp /d; s/ id: [0-9]+$//' "${@:2}"
     LC_ALL=C grep -aohE 'io/lockstep/[[:alnum:]/$_]+\.class' "$1"/lib/lockstep*.jar | sed 's/\.class$//'; } |
     awk '!/^#|org\/bouncycastle\/|\/wire\/identity\/(Authority|KeyRequest)/ && !seen[$0]++'
@@ -358,7 +392,7 @@ lock_build() {
 
 build_if_needed() {
   is_built && return 0
-  missing=(); need_build_tools; install_missing
+  install_build_tools
   lock_build
   if ! is_built; then
     say "building"

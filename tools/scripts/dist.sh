@@ -6,7 +6,7 @@ set -euo pipefail
 top=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 # shellcheck source=tools/scripts/common.sh
 source "$top/tools/scripts/common.sh"
-find_java || die "no Java 17 or newer found"
+find_java || die "no Java 25 or newer found"
 exec 6>"$top/tools/target/dist.lock"
 flock 6
 make_dist

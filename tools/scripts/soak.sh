@@ -101,7 +101,6 @@ run_part() {
 }
 
 # The parts that are no tests of Maven.
-long_checks() { static_checks && smoke_on_25; }
 on_kubernetes() { "$top/tools/ci/kubernetes" "$@"; }
 on_kernel() { "$top/tools/ci/kernels" "$1"; }
 on_debian() { DEBIAN_SUITE=$1 "$top/tools/ci/fresh-root" --verify; }
@@ -113,14 +112,4 @@ with_extra_draws() {
   for draws; do
     unit_tests -Dtest='io/lockstep/simulation/**/*Test,io/lockstep/fs/handover/Unsynced*Test' -DexcludedGroups=soak -Dsimulation.draws="$draws" || return
   done
-}
-
-# On Java 25, where it is found: the product as packaged starts, takes a file, gives it back before and after a restart, stops.
-smoke_on_25() {
-  local java25 dir
-  for java25 in /usr/lib/jvm/*25*/bin/java; do [[ -x $java25 ]] && break; done
-  [[ -x $java25 ]] || { echo "no Java 25 under /usr/lib/jvm: not shown"; return 0; }
-  dir=$(mktemp -d "$LOCKSTEP_RUNS/jdk25.XXXX")
-  find_java && make_dist || return 1
-  LOCKSTEP_JAVA=$java25 LOCKSTEP_DIST=$(readlink -f "$top/tools/target/dist") "$top/tools/scripts/smoke.sh" "$top/lockstep" "$dir"
 }

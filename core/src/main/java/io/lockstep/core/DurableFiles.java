@@ -114,7 +114,7 @@ public final class DurableFiles {
     }
   }
 
-  /** Returns O_DIRECT. From Java 21 on, naming its class is a warning that nothing suppresses. */
+  /** Returns O_DIRECT. Naming its class is a warning that nothing suppresses. */
   public static OpenOption directOption() throws IOException {
     try {
       return (OpenOption)

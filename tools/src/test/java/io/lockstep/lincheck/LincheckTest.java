@@ -22,8 +22,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledForJreRange;
-import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -37,7 +35,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * <p>The model checker changes byte code, and does nothing, without an error, where it cannot: on
  * Java 25. There, classes without locks would pass.
  */
-@EnabledForJreRange(max = JRE.JAVA_21, disabledReason = "needs Java 21 or older")
 @Tag("long")
 class LincheckTest {
   private static final List<String> CHECKED =

@@ -1,7 +1,7 @@
 package io.lockstep.csi.node;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.core.JacksonException;
+import io.lockstep.tools.records.Json;
 import io.lockstep.core.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -14,7 +14,6 @@ import java.util.Optional;
  * Immutable.
  */
 record StageFiles(Path directory) {
-  private static final ObjectMapper JSON = new ObjectMapper();
 
   Path certificate() {
     return directory.resolve("certificate");
@@ -35,7 +34,7 @@ record StageFiles(Path directory) {
 
   Optional<Stage> read() throws IOException {
     try {
-      Stage stage = JSON.readValue(Files.readAllBytes(record()), Stage.class);
+      Stage stage = Json.MAPPER.readValue(Files.readAllBytes(record()), Stage.class);
       if (stage == null || !Stage.FORMAT.equals(stage.format())) {
         throw new IOException(
             record()
@@ -47,7 +46,7 @@ record StageFiles(Path directory) {
         throw damaged();
       }
       return Optional.of(stage);
-    } catch (JsonProcessingException e) {
+    } catch (JacksonException e) {
       throw damaged();
     } catch (NoSuchFileException e) {
       return Optional.empty();
@@ -59,7 +58,7 @@ record StageFiles(Path directory) {
   }
 
   void write(Stage stage) throws IOException {
-    DurableFiles.replace(record(), JSON.writeValueAsBytes(stage));
+    DurableFiles.replace(record(), Json.MAPPER.writeValueAsBytes(stage));
   }
 
   void delete() throws IOException {

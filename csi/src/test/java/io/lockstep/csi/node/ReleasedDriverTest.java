@@ -2,8 +2,9 @@ package io.lockstep.csi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import tools.jackson.databind.JsonNode;
+import io.lockstep.tools.records.Json;
+import org.yaml.snakeyaml.Yaml;
 import io.lockstep.csi.claim.ClaimNames;
 import io.lockstep.csi.claim.ClassParameters;
 import io.lockstep.csi.claim.SnapshotHandle;
@@ -21,7 +22,6 @@ import org.junit.jupiter.params.provider.CsvFileSource;
 /** What Kubernetes, its nodes and its operators have kept from a released driver stays valid. */
 class ReleasedDriverTest {
   private static final Path CHARTS = Path.of("../tools/package/kubernetes/charts");
-  private static final YAMLMapper YAML = new YAMLMapper();
 
   @Test
   void handlesNamesAndAttributesKeepTheirMeaning() throws Exception {
@@ -62,7 +62,7 @@ class ReleasedDriverTest {
   @ParameterizedTest
   @CsvFileSource(files = "../tools/src/test/releases/chart-values.txt", delimiter = ' ')
   void chartHasItsValue(String chart, String pointer, String type) throws IOException {
-    JsonNode values = YAML.readTree(CHARTS.resolve(chart + "/values.yaml").toFile());
+    JsonNode values = Json.MAPPER.valueToTree(new Yaml().load(Files.readString(CHARTS.resolve(chart + "/values.yaml"))));
     assertThat(values.at(pointer).getNodeType()).hasToString(type);
   }
 }

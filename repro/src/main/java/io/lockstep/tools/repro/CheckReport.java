@@ -1,7 +1,7 @@
 package io.lockstep.tools.repro;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.core.JacksonException;
+import io.lockstep.tools.records.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -15,19 +15,18 @@ import java.nio.file.StandardCopyOption;
  * @param overlapped runs that began while a replica was being created
  */
 record CheckReport(long checks, long overlapped) {
-  private static final ObjectMapper JSON = new ObjectMapper();
 
   /** Writes the file atomically. */
   void write(Path file) throws IOException {
     Path fresh = file.resolveSibling(file.getFileName() + ".new");
-    Files.writeString(fresh, JSON.writeValueAsString(this));
+    Files.writeString(fresh, Json.MAPPER.writeValueAsString(this));
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
   static CheckReport read(Path file) throws IOException {
     try {
-      return JSON.readValue(Files.readString(file), CheckReport.class);
-    } catch (NoSuchFileException | JsonProcessingException e) {
+      return Json.MAPPER.readValue(Files.readString(file), CheckReport.class);
+    } catch (NoSuchFileException | JacksonException e) {
       return new CheckReport(0, 0);
     }
   }

@@ -1,7 +1,7 @@
 package io.lockstep.tools.repro;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.core.JacksonException;
+import io.lockstep.tools.records.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -27,19 +27,18 @@ record MountReport(
     Map<String, String> states) {
   static final MountReport NONE = new MountReport(0, "", Map.of(), 0, Map.of());
 
-  private static final ObjectMapper JSON = new ObjectMapper();
 
   /** Writes the file atomically. */
   void write(Path file) throws IOException {
     Path fresh = file.resolveSibling(file.getFileName() + ".new");
-    Files.writeString(fresh, JSON.writeValueAsString(this));
+    Files.writeString(fresh, Json.MAPPER.writeValueAsString(this));
     Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
   static Optional<MountReport> read(Path file) throws IOException {
     try {
-      return Optional.of(JSON.readValue(Files.readString(file), MountReport.class));
-    } catch (NoSuchFileException | JsonProcessingException e) {
+      return Optional.of(Json.MAPPER.readValue(Files.readString(file), MountReport.class));
+    } catch (NoSuchFileException | JacksonException e) {
       return Optional.empty();
     }
   }

@@ -1,7 +1,6 @@
 package io.lockstep.simulation.explore;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.databind.json.JsonMapper;
 import com.google.errorprone.annotations.FormatMethod;
 import io.lockstep.replication.eagerlock.EagerLockVariant;
 import java.io.PrintStream;
@@ -116,7 +115,7 @@ public final class Explore implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws JsonProcessingException {
+  public Integer call() {
     EagerLockBounds bounds =
         new EagerLockBounds(
             within("--writers", writers, 1, EagerLockBounds.WRITERS_MAX),
@@ -137,7 +136,7 @@ public final class Explore implements Callable<Integer> {
         all.stream().map(each -> Exploration.of(variant, each, Output::tellProgress)).toList();
     if (output.format == Output.Format.json) {
       out.println(
-          new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(explorations));
+          JsonMapper.builderWithJackson2Defaults().build().writerWithDefaultPrettyPrinter().writeValueAsString(explorations));
     } else {
       explorations.forEach(this::print);
     }

@@ -1,6 +1,5 @@
 package io.lockstep.simulation.explore;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -44,7 +43,7 @@ final class ExploreOutage implements Callable<Integer> {
   @Mixin private Output.FormatOption output;
 
   @Override
-  public Integer call() throws JsonProcessingException {
+  public Integer call() {
     Output.within(spec, "--faults", faults, 0, FAULTS_MAX);
     Explorer.Result result =
         new Explorer<>(new OutageWorld(variant, faults), STATES_MAX, 0, Output::tellProgress)

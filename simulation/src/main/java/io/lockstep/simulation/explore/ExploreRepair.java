@@ -1,6 +1,5 @@
 package io.lockstep.simulation.explore;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import io.lockstep.simulation.explore.RepairWorld.Bounds;
 import io.lockstep.storage.repair.RepairTable;
 import java.util.List;
@@ -69,7 +68,7 @@ final class ExploreRepair implements Callable<Integer> {
   private Output.Format format = Output.Format.table;
 
   @Override
-  public Integer call() throws JsonProcessingException {
+  public Integer call() {
     Bounds bounds =
         new Bounds(
             Output.within(spec, "--members", members, 2, 3),

@@ -1,7 +1,6 @@
 package io.lockstep.simulation.explore;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.databind.json.JsonMapper;
 import io.lockstep.simulation.explore.SizeBounds.Fault;
 import java.io.PrintWriter;
 import java.util.List;
@@ -73,11 +72,11 @@ final class ExploreSizes implements Callable<Integer> {
   @Mixin private Output.FormatOption output;
 
   @Override
-  public Integer call() throws JsonProcessingException {
+  public Integer call() {
     List<SizeExploration> all = SizeExploration.of(variant, searches(), Output::tellProgress);
     PrintWriter out = spec.commandLine().getOut();
     if (output.format == Output.Format.json) {
-      out.println(new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(all));
+      out.println(JsonMapper.builderWithJackson2Defaults().build().writerWithDefaultPrettyPrinter().writeValueAsString(all));
     } else {
       all.forEach(exploration -> print(exploration, out));
     }

@@ -1,7 +1,6 @@
 package io.lockstep.simulation.explore;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.databind.json.JsonMapper;
 import java.io.PrintWriter;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -37,10 +36,10 @@ final class Output {
 
   /** Returns the exit code. */
   static int report(Explorer.Result result, Format format, CommandSpec spec)
-      throws JsonProcessingException {
+      {
     PrintWriter out = spec.commandLine().getOut();
     if (format == Format.json) {
-      out.println(new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(result));
+      out.println(JsonMapper.builderWithJackson2Defaults().build().writerWithDefaultPrettyPrinter().writeValueAsString(result));
     } else {
       result.found().forEach(found -> print(found, out));
       out.println(Exploration.verdict(result));

@@ -354,8 +354,7 @@ class VoteTest {
         () -> new VoteTest().lastMemberInStepTakesNoBlockThatHasMissedAWrite());
   }
 
-  /** So a mount reads a file of a snapshot. */
-  /** With {@code atOnce}, a scrub has opened the file, so the read needs no agent (P49). */
+  /** So a mount reads a file of a snapshot. With {@code atOnce}, a scrub has opened the file, so the read needs no agent (P49). */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void readWithoutALeaseWaitsForTheVote(boolean atOnce) {

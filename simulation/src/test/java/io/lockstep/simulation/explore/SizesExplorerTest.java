@@ -2,8 +2,8 @@ package io.lockstep.simulation.explore;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.patch.Patch;
 import java.io.IOException;
@@ -55,9 +55,9 @@ class SizesExplorerTest {
   void lateTruncationErasesSyncedBytesInSixSteps() throws IOException {
     JsonNode found =
         new ObjectMapper().readTree(run(1, "--variant no-fence --output json")).at("/0/found");
-    assertThat(found.findValuesAsText("kind"))
+    assertThat(found.findValuesAsString("kind"))
         .containsExactly("wrong size", "copies differ", "wrong content");
-    assertThat(found.get(2).findValuesAsText("event"))
+    assertThat(found.get(2).findValuesAsString("event"))
         .containsExactly(
             "mount A gets the lease, with token 1.1 and size 2",
             "mount A truncates to 0",
@@ -65,7 +65,7 @@ class SizesExplorerTest {
             "the lease of mount A runs out before the new lockd hears of it",
             "lockd has the members list their dirty files",
             "the truncation to 0 reaches member 1");
-    assertThat(found.at("/2/message").asText()).isEqualTo("A reader finds '..', expected 'xy'.");
+    assertThat(found.at("/2/message").asString()).isEqualTo("A reader finds '..', expected 'xy'.");
   }
 
   @Test

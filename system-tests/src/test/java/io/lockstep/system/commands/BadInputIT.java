@@ -415,7 +415,7 @@ class BadInputIT extends ClusterCase {
   }
 
   private static String clusterOf(TestCluster asked) throws Exception {
-    return asked.ask("cluster", "status", "--output=json").json().path("cluster").asText();
+    return asked.ask("cluster", "status", "--output=json").json().path("cluster").asString();
   }
 
   // ---- the network

@@ -5,7 +5,7 @@ import static io.lockstep.core.Need.LOOP_DEVICES;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.fs.fuse.Posix;
@@ -173,7 +173,7 @@ class DoctorCuresIT extends ClusterCase {
     assertThat(operator.tries("lockstep storage drain --force " + STORAGE).exitCode()).isOne();
     operator.finds("", "", "--cancel");
     String next =
-        operator.tries("lockstep doctor --output json" + named).json().findValue("next").asText();
+        operator.tries("lockstep doctor --output json" + named).json().findValue("next").asString();
     assertThat(next).endsWith("--cancel" + named);
     operator.types(Operator.command(next, "--cancel") + named);
     operator.findsNothing();

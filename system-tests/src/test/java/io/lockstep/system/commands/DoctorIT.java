@@ -4,7 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
@@ -66,7 +66,7 @@ class DoctorIT extends ClusterCase {
     assertThat(said.exitCode()).as(said.err()).isEqualTo(found.isEmpty() ? 0 : 1);
     return found
         .valueStream()
-        .filter(each -> each.path("about").asText().startsWith(what))
+        .filter(each -> each.path("about").asString().startsWith(what))
         .toList();
   }
 
@@ -74,9 +74,9 @@ class DoctorIT extends ClusterCase {
   private static void finds(String about, String state, String why, String next) {
     Predicate<JsonNode> expected =
         found ->
-            found.path("state").asText().contains(state)
-                && found.path("why").asText().contains(why)
-                && found.path("next").asText().contains(next);
+            found.path("state").asString().contains(state)
+                && found.path("why").asString().contains(why)
+                && found.path("next").asString().contains(next);
     Await.untilAsserted(
         String.join(", ", about, state, why, next),
         () -> assertThat(about(about)).anyMatch(expected));

@@ -243,7 +243,7 @@ class FailureRecipesIT {
                     operator
                         .types("lockstep heal status --output json")
                         .json()
-                        .findValuesAsText("dirty"))
+                        .findValuesAsString("dirty"))
                 .containsOnly("0"));
     String object =
         operator.types("grep -rl precious " + directory.data(STORAGE) + "/replicas").out().trim();

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
@@ -65,7 +65,7 @@ class LockCommandIT extends ClusterCase {
   private static JsonNode exclusive(JsonNode rows, long inode) {
     List<JsonNode> leases = of(rows, inode);
     assertThat(leases).hasSize(1);
-    assertThat(leases.get(0).path("mode").asText()).isEqualTo("EXCLUSIVE");
+    assertThat(leases.get(0).path("mode").asString()).isEqualTo("EXCLUSIVE");
     return leases.get(0);
   }
 
@@ -101,7 +101,7 @@ class LockCommandIT extends ClusterCase {
         busy.stop();
         assertThat(busy.failure.get()).isNull();
         JsonNode cleared =
-            json("lock", "clear", "--output=json", "--client=" + lease.path("session").asText());
+            json("lock", "clear", "--output=json", "--client=" + lease.path("session").asString());
         assertThat(exclusive(cleared.path("leases"), inode).path("lease"))
             .isEqualTo(lease.path("lease"));
         assertThat(has(cleared.path("directories"), lease.path("session"))).isTrue();
@@ -120,7 +120,7 @@ class LockCommandIT extends ClusterCase {
     }
     assertThat(Files.readString(there.resolve("leased"))).isEqualTo("kept");
     for (JsonNode row : json("lock", "list", "--output=json").path("leases")) {
-      assertThat(row.path("state").asText()).isNotEqualTo("SETTLING");
+      assertThat(row.path("state").asString()).isNotEqualTo("SETTLING");
     }
   }
 
@@ -178,24 +178,24 @@ class LockCommandIT extends ClusterCase {
    */
   private JsonNode shownOnBothSides(long inode) throws Exception {
     JsonNode lease = exclusive(json("lock", "list", "--output=json").path("leases"), inode);
-    assertThat(lease.path("mountPoint").asText()).isEqualTo(here.getParent().toString());
+    assertThat(lease.path("mountPoint").asString()).isEqualTo(here.getParent().toString());
     assertThat(lease.path("pid").asLong()).isEqualTo(cluster.process(TestCluster.MOUNT).pid());
-    assertThat(lease.path("volume").asText()).isEqualTo("demo");
-    assertThat(lease.path("file").asText()).isEqualTo("/LockCommandIT/leased");
+    assertThat(lease.path("volume").asString()).isEqualTo("demo");
+    assertThat(lease.path("file").asString()).isEqualTo("/LockCommandIT/leased");
     assertThat(lease.path("owners").asInt()).isEqualTo(1);
-    assertThat(lease.path("token").asText()).isNotEqualTo("0.0");
+    assertThat(lease.path("token").asString()).isNotEqualTo("0.0");
 
     JsonNode dump = json("lock", "dump", "--output=json");
     assertThat(dump.path("mounts")).hasSize(2);
     for (JsonNode mount : dump.path("mounts")) {
-      assertThat(mount.path("problem").asText()).isEmpty();
+      assertThat(mount.path("problem").asString()).isEmpty();
       boolean holder = mount.path("session").asLong() == lease.path("session").asLong();
       List<JsonNode> locks = of(mount.path("locks"), inode);
       assertThat(locks).hasSize(holder ? 1 : 0);
       if (holder) {
         JsonNode lock = locks.get(0);
         assertThat(lock.path("lease").asLong()).isEqualTo(lease.path("lease").asLong());
-        assertThat(lock.path("token").asText()).isEqualTo(lease.path("token").asText());
+        assertThat(lock.path("token").asString()).isEqualTo(lease.path("token").asString());
         boolean owned = !lock.path("owners").isEmpty();
         assertThat(owned || lock.path("timer").asBoolean() || lock.path("release").asBoolean())
             .as("held without owners, timer or release: " + lock)

@@ -69,7 +69,7 @@ class MachineRecipesIT {
   void allIsWellAgain() throws Exception {
     machines.mend();
     on(1).findsNothing();
-    assertThat(on(1).masters().findValuesAsText("role"))
+    assertThat(on(1).masters().findValuesAsString("role"))
         .containsExactlyInAnyOrder("leads", "follows", "follows");
     on(1).types("seq 100000 | cmp - ~/demo/kept && " + WRITE);
   }
@@ -229,7 +229,7 @@ class MachineRecipesIT {
         .contains("would lead beside it");
     loseMaster(3);
     follow(3, "cluster start");
-    assertThat(on(1).masters().findValuesAsText("master"))
+    assertThat(on(1).masters().findValuesAsString("master"))
         .isEqualTo(THREE.stream().map(Machines::address).toList());
   }
 

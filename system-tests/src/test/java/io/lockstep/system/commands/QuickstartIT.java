@@ -3,7 +3,7 @@ package io.lockstep.system.commands;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -128,7 +128,7 @@ class QuickstartIT {
     Said status = quickstart("status", "--output=json");
     assertThat(status.exitCode()).isZero();
     for (JsonNode row : status.json()) {
-      assertThat(row.path("state").asText()).isEqualTo("running");
+      assertThat(row.path("state").asString()).isEqualTo("running");
     }
     stopUnmountsWhatIsInUse();
     assertThat(running()).isEmpty();

@@ -5,7 +5,7 @@ import static io.lockstep.core.Need.LOOP_DEVICES;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
@@ -154,14 +154,14 @@ class ChangingDisksIT extends ClusterCase {
   /** From now on, each call to this filesystem fails, and it writes nothing. */
   private void destroy(int number) throws Exception {
     String name = TestCluster.storage(number);
-    int held = Collections.frequency(cluster.members().findValuesAsText("name"), name);
+    int held = Collections.frequency(cluster.members().findValuesAsString("name"), name);
     assertThat(held).as("replicas on %s", name).isGreaterThan(1);
     TestCluster.shell("mountpoint -q \"$1\"; xfs_io -x -c shutdown \"$1\"", disks.get(number - 1));
     long ms =
         Await.until(
                 name + " has no replica",
                 Duration.ofMinutes(4),
-                () -> !cluster.members().findValuesAsText("name").contains(name))
+                () -> !cluster.members().findValuesAsString("name").contains(name))
             + cluster.awaitInStep();
     System.out.println(held + " replicas of " + name + " are rebuilt after " + ms + " ms");
     System.out.print(cluster.ask("heal", "status").out());

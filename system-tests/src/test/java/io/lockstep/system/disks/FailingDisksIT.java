@@ -5,7 +5,7 @@ import static io.lockstep.core.Need.LOOP_DEVICES;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -159,7 +159,7 @@ class FailingDisksIT {
           JsonNode events = oak.types("lockstep events --output json").json();
           List<JsonNode> story = events.valueStream().skip(before).toList();
           assertThat(story)
-              .extracting(event -> event.path("kind").asText())
+              .extracting(event -> event.path("kind").asString())
               .hasSizeLessThan(10)
               .containsSubsequence("disk-lost", "disk-emptied");
         });

@@ -7,7 +7,7 @@ import static io.lockstep.fs.fuse.Posix.C;
 import static io.lockstep.fs.fuse.Posix.check;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.fs.fuse.Posix;
@@ -126,7 +126,7 @@ class FullDiskIT extends ClusterCase {
     assertThat(whole).hasSizeBetween(5, FILES_MAX - 3);
     script(mountPoint, "dd if=/dev/urandom of=reserved bs=1M count=4 conv=notrunc,fsync");
     for (JsonNode row : cluster.members()) {
-      assertThat(row.path("mode").asText()).as("nobody is blamed: " + row).isEqualTo("RW");
+      assertThat(row.path("mode").asString()).as("nobody is blamed: " + row).isEqualTo("RW");
     }
     for (int file : whole) {
       isWhole(file);

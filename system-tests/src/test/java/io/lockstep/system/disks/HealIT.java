@@ -4,7 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -82,8 +82,8 @@ class HealIT extends ClusterCase {
     boolean named = false;
     for (JsonNode row : said.json()) {
       assertThat(row.path("missedBy")).as("%s", row).hasSize(1);
-      assertThat(row.path("missedBy").get(0).asText()).isEqualTo(name);
-      named |= row.path("file").asText().startsWith("/");
+      assertThat(row.path("missedBy").get(0).asString()).isEqualTo(name);
+      named |= row.path("file").asString().startsWith("/");
       tellers.add(row.path("member").asInt());
     }
     assertThat(tellers).hasSize(2);
@@ -204,7 +204,7 @@ class HealIT extends ClusterCase {
     Await.until("the heal has moved bytes", () -> row(member).path("healBytes").asLong() > 0);
     JsonNode healed = row(member);
     System.out.println("healed " + healed + " after " + ms + " ms more");
-    assertThat(healed.path("mode").asText()).isEqualTo("RW");
+    assertThat(healed.path("mode").asString()).isEqualTo("RW");
     Said check = cluster.ask("volume", "check", VOLUME, "--output=json");
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
     assertThat(check.json().get(0).path("files").asInt()).isPositive();

@@ -2,7 +2,7 @@ package io.lockstep.system.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.io.IOException;
@@ -33,24 +33,24 @@ final class DamageEvents {
   List<String> newTexts() throws IOException {
     return ofKinds(STATE_REPLACED + "|" + BLOCK_MENDED)
         .filter(this::isNew)
-        .map(event -> event.path("text").asText())
+        .map(event -> event.path("text").asString())
         .toList();
   }
 
   private boolean isNew(JsonNode event) {
-    return event.path("about").asText().equals(role) && event.path("id").asLong() > lastId;
+    return event.path("about").asString().equals(role) && event.path("id").asLong() > lastId;
   }
 
   /** All disks share one budget for the events about their databases. */
   private boolean isLastForNow(JsonNode event) {
     boolean shared =
-        role.startsWith("storage") && event.path("kind").asText().equals("disk-damaged");
-    return (shared || event.path("about").asText().equals(role))
-        && event.path("text").asText().contains("summed up");
+        role.startsWith("storage") && event.path("kind").asString().equals("disk-damaged");
+    return (shared || event.path("about").asString().equals(role))
+        && event.path("text").asString().contains("summed up");
   }
 
   private Stream<JsonNode> ofKinds(String kinds) throws IOException {
-    return all().stream().filter(event -> event.path("kind").asText().matches(kinds));
+    return all().stream().filter(event -> event.path("kind").asString().matches(kinds));
   }
 
   private List<JsonNode> all() throws IOException {
@@ -58,7 +58,7 @@ final class DamageEvents {
     assertThat(said.exitCode()).as(said.err()).isZero();
     List<JsonNode> events = said.json().valueStream().toList();
     assertThat(events)
-        .filteredOn(event -> event.path("kind").asText().equals("blocks-lost"))
+        .filteredOn(event -> event.path("kind").asString().equals("blocks-lost"))
         .as("losses, beside two sound copies")
         .isEmpty();
     return events;

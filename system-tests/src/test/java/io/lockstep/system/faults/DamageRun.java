@@ -4,7 +4,7 @@ import static io.lockstep.system.rig.FaultCluster.VOLUME;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.system.faults.DamageStep.Crash;
 import io.lockstep.system.faults.DamageStep.Moment;

@@ -1,6 +1,6 @@
 package io.lockstep.system.faults;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.system.rig.Drive;
 import io.lockstep.system.rig.Drive.Filesystem;
@@ -106,8 +106,8 @@ final class DriveCluster {
   }
 
   private static boolean votes(JsonNode master) {
-    return List.of("leads", "follows").contains(master.path("role").asText())
-        && master.path("state").asText().equalsIgnoreCase("running")
-        && master.path("copies").asText().isEmpty();
+    return List.of("leads", "follows").contains(master.path("role").asString())
+        && master.path("state").asString().equalsIgnoreCase("running")
+        && master.path("copies").asString().isEmpty();
   }
 }

@@ -1,6 +1,6 @@
 package io.lockstep.system.faults;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.system.faults.FaultPlan.Step;

@@ -6,7 +6,7 @@ import static io.lockstep.core.Need.LOOP_DEVICES;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
 import io.lockstep.system.rig.FaultCluster;
@@ -116,7 +116,7 @@ class FaultRunIT {
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
     assertThat(check.json().get(0).path("members")).hasSize(FaultCluster.STORAGES);
     for (JsonNode row : cluster.members()) {
-      assertThat(row.path("mode").asText()).isEqualTo("RW");
+      assertThat(row.path("mode").asString()).isEqualTo("RW");
     }
   }
 }

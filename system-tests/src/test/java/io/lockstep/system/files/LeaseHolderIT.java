@@ -7,7 +7,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -270,16 +270,16 @@ class LeaseHolderIT extends ClusterCase {
     Set<String> listed = leases();
     Set<String> held = new HashSet<>();
     for (JsonNode mount : ownMounts()) {
-      assertThat(mount.path("problem").asText()).as(mount.toString()).isEmpty();
+      assertThat(mount.path("problem").asString()).as(mount.toString()).isEmpty();
       for (JsonNode lock : mount.path("locks")) {
         boolean owned = !lock.path("owners").isEmpty();
         boolean idle =
-            lock.path("held").asText().isEmpty() || lock.path("held").asText().equals("-");
+            lock.path("held").asString().isEmpty() || lock.path("held").asString().equals("-");
         assertThat(
                 idle || owned || lock.path("timer").asBoolean() || lock.path("release").asBoolean())
             .as("held without owners, timer or release: " + lock)
             .isTrue();
-        held.add(mount.path("session").asText() + "/" + lock.path("lease").asText());
+        held.add(mount.path("session").asString() + "/" + lock.path("lease").asString());
       }
     }
     listed.removeAll(held);
@@ -302,8 +302,8 @@ class LeaseHolderIT extends ClusterCase {
   private static Set<String> leases() throws Exception {
     Set<String> leases = new HashSet<>();
     for (JsonNode row : json("lock", "list").path("leases")) {
-      if (isOwn(row) && row.path("mode").asText().equals("EXCLUSIVE")) {
-        leases.add(row.path("session").asText() + "/" + row.path("lease").asText());
+      if (isOwn(row) && row.path("mode").asString().equals("EXCLUSIVE")) {
+        leases.add(row.path("session").asString() + "/" + row.path("lease").asString());
       }
     }
     return leases;
@@ -395,7 +395,7 @@ class LeaseHolderIT extends ClusterCase {
             Files.notExists(newIn(here))
                 && json("lock", "list")
                     .path("directories")
-                    .findValuesAsText("path")
+                    .findValuesAsString("path")
                     .contains("/LeaseHolderIT/" + name + "-names"));
   }
 

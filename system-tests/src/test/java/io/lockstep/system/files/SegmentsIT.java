@@ -4,7 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.IO_URING;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Needs;
@@ -119,7 +119,7 @@ public class SegmentsIT extends ClusterCase {
             channel.write(ByteBuffer.allocate(1), 2L * MIB);
             for (JsonNode row :
                 cluster.ask("lock", "list", "--output=json").json().path("leases")) {
-              if (row.path("file").asText().endsWith("listed (its part from byte 2097152 on)")) {
+              if (row.path("file").asString().endsWith("listed (its part from byte 2097152 on)")) {
                 inodes.add(row.path("inode").asLong());
               }
             }

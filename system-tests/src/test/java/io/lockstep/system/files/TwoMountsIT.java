@@ -277,8 +277,8 @@ class TwoMountsIT extends ClusterCase {
             .json()
             .path("mounts")
             .valueStream()
-            .filter(mount -> mount.path("mountPoint").asText().matches(".*/mount(-[bc])?-point"))
-            .flatMap(mount -> mount.findValuesAsText("late_drops").stream())
+            .filter(mount -> mount.path("mountPoint").asString().matches(".*/mount(-[bc])?-point"))
+            .flatMap(mount -> mount.findValuesAsString("late_drops").stream())
             .toList();
     assertThat(counts).hasSize(3);
     return counts;

@@ -139,7 +139,7 @@ class WatcherIT extends ClusterCase {
         .json()
         .path("mounts")
         .valueStream()
-        .filter(mount -> mount.path("mountPoint").asText().contains(WATCHED))
+        .filter(mount -> mount.path("mountPoint").asString().contains(WATCHED))
         .mapToLong(mount -> mount.findPath("changes_behind").asLong())
         .sum();
   }

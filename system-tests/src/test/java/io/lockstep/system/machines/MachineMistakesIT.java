@@ -134,7 +134,7 @@ class MachineMistakesIT {
       oak.types(said.replaceFirst("(?s).*the former machine oak: ([^\n]*).*", "$1"));
       oak.findsNothing();
       assertThat(ash.types("lockstep storage list").out()).containsPattern("oak-2 .* east +big");
-      assertThat(ash.masters().findValuesAsText("master")).containsOnly("ash", "elm", "oak-2");
+      assertThat(ash.masters().findValuesAsString("master")).containsOnly("ash", "elm", "oak-2");
     }
   }
 

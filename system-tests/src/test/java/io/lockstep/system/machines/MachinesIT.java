@@ -4,7 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.faults.LoadProcess;
@@ -94,7 +94,7 @@ class MachinesIT {
       Files.delete(demo(writer).resolve("stream"));
     }
     JsonNode masters = machines.lockstep(2, "master", "list", "--output=json").json();
-    assertThat(masters).hasSize(3).noneMatch(row -> row.path("role").asText().contains("no vote"));
+    assertThat(masters).hasSize(3).noneMatch(row -> row.path("role").asString().contains("no vote"));
   }
 
   /**

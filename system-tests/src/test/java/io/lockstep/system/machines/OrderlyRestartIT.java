@@ -58,7 +58,7 @@ class OrderlyRestartIT extends ClusterCase {
                   .ask("lock", "dump", "--output=json")
                   .json()
                   .at("/waiting/0/awaited")
-                  .asText()
+                  .asString()
                   .equals("replicas"));
       for (int number = 1; number <= 3; number++) {
         cluster.startStorage(number);

@@ -5,7 +5,7 @@ import static io.lockstep.core.Need.ROOT;
 import static io.lockstep.system.machines.SteadyWork.failed;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
 import io.lockstep.system.rig.Machines;
@@ -136,7 +136,7 @@ class OutageTrialIT {
     System.out.println("after a conflict: " + report);
     JsonNode checked = work.check();
     for (String program : List.of("lock-0", "log-0")) {
-      assertThat(report.path("errors").path(program).asText())
+      assertThat(report.path("errors").path(program).asString())
           .as(program)
           .contains("Input/output error");
     }

@@ -5,7 +5,7 @@ import static io.lockstep.core.Need.LOOP_DEVICES;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;

@@ -2,8 +2,8 @@ package io.lockstep.system.machines;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 import io.lockstep.system.rig.Machines;
 import io.lockstep.system.rig.TestCluster;
 import java.io.IOException;

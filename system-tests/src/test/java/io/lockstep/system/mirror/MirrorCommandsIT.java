@@ -4,7 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.TestCluster.Said;
@@ -70,8 +70,8 @@ class MirrorCommandsIT extends TwoClusters {
     awaitEqual();
     for (JsonNode snapshot :
         at(a, "lockstep snapshot list $v --output json").json().findValues("name")) {
-      refuses(a, "lockstep snapshot delete $v " + snapshot.asText(), "--force");
-      at(a, "lockstep snapshot delete $v --force " + snapshot.asText());
+      refuses(a, "lockstep snapshot delete $v " + snapshot.asString(), "--force");
+      at(a, "lockstep snapshot delete $v --force " + snapshot.asString());
     }
     b.types("lockstep umount ~/files");
     refuses(b, "lockstep mirror promote $v --force --at 2001-01-01", "no copy is as old");
@@ -89,7 +89,7 @@ class MirrorCommandsIT extends TwoClusters {
     String revoked = token(a, "gone");
     at(a, "lockstep client revoke gone-$v");
     String plain =
-        at(a, "lockstep client add plain-$v --output json").json().path("token").asText();
+        at(a, "lockstep client add plain-$v --output json").json().path("token").asString();
 
     refuses(b, follow + good.substring(0, 40), "copy the whole line");
     refuses(b, follow + TokenText.of(wrong), "nothing was changed", "does not know");

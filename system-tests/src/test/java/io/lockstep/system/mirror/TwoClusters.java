@@ -2,7 +2,7 @@ package io.lockstep.system.mirror;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.system.rig.Machines;
 import io.lockstep.system.rig.Operator;
@@ -92,7 +92,7 @@ abstract class TwoClusters {
             "lockstep client add " + client + "-$v --mirror $v --min-interval 0s --output json")
         .json()
         .path("token")
-        .asText();
+        .asString();
   }
 
   void follow(String options) throws Exception {

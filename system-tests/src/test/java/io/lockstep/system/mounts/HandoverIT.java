@@ -4,7 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -155,7 +155,7 @@ class HandoverIT extends ClusterCase {
       JsonNode locks = cluster.ask("lock", "list", "--output=json").json().path("fileLocks");
       assertThat(
               cluster
-                  .ask("lock", "clear", "--client=" + locks.at("/0/session").asText())
+                  .ask("lock", "clear", "--client=" + locks.at("/0/session").asString())
                   .exitCode())
           .isZero();
       mount.upgrade(() -> () -> true);

@@ -3,7 +3,7 @@ package io.lockstep.system.names;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -190,7 +190,7 @@ class NamesBehindIT extends ClusterCase {
         .json()
         .path("mounts")
         .valueStream()
-        .filter(mount -> mount.path("mountPoint").asText().matches(".*/mount(-b)?-point"))
+        .filter(mount -> mount.path("mountPoint").asString().matches(".*/mount(-b)?-point"))
         .map(mount -> mount.findPath("changes_behind"))
         .toList();
   }
@@ -277,7 +277,7 @@ class NamesBehindIT extends ClusterCase {
     Said status = cluster.ask("cluster", "status", "--output=json");
     for (JsonNode session : status.json().path("mounts")) {
       if (session.toString().matches(".*/mount(-b)?-point.*")) {
-        found.add(session.path("session").asText());
+        found.add(session.path("session").asString());
       }
     }
     assertThat(found).as(status.out() + status.err()).hasSize(2);

@@ -115,7 +115,7 @@ final class PathCalls {
   }
 
   private static void replaceFile(String at) throws Posix.Failed {
-    String fresh = at + "fresh-" + Thread.currentThread().getId();
+    String fresh = at + "fresh-" + Thread.currentThread().threadId();
     int fd = check("create", C.open(path(fresh), Posix.O_WRONLY | Posix.O_CREAT, 0755));
     try {
       Posix.pwrite(fd, TEXT, 0);
@@ -126,7 +126,7 @@ final class PathCalls {
   }
 
   private static void replaceLink(String at) throws Posix.Failed {
-    String fresh = at + "fresh-link-" + Thread.currentThread().getId();
+    String fresh = at + "fresh-link-" + Thread.currentThread().threadId();
     check("symlink", C.symlink(path("file"), path(fresh)));
     check("rename", C.rename(path(fresh), path(at + "link")));
   }

@@ -2,8 +2,8 @@ package io.lockstep.system.programs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.core.type.TypeReference;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.core.type.TypeReference;
+import tools.jackson.databind.ObjectMapper;
 import io.lockstep.core.Await;
 import io.lockstep.system.rig.FaultCluster;
 import io.lockstep.system.rig.TestCluster;

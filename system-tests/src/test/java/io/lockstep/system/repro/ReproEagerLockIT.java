@@ -3,7 +3,7 @@ package io.lockstep.system.repro;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
@@ -42,7 +42,7 @@ class ReproEagerLockIT {
     assertThat(said.exitCode()).as(said.err()).isEqualTo(1);
     JsonNode report = said.json();
     assertThat(report.path("violations").asLong()).isPositive();
-    assertThat(report.path("first").asText()).startsWith("I2: held without owners");
+    assertThat(report.path("first").asString()).startsWith("I2: held without owners");
     assertThat(report.path("stale")).isNotEmpty();
     assertThat(report.path("thirdMountMs").asLong()).isEqualTo(-1);
   }

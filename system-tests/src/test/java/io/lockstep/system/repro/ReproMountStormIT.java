@@ -4,7 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -43,7 +43,7 @@ class ReproMountStormIT {
 
   @Test
   void mountOfZfsWaitsForTheOneBeforeIt() throws Exception {
-    assertThat(repro("zfs-before", 1).path("violation").asText()).contains("has no user left");
+    assertThat(repro("zfs-before", 1).path("violation").asString()).contains("has no user left");
   }
 
   @Test

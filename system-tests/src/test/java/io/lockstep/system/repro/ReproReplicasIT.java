@@ -3,7 +3,7 @@ package io.lockstep.system.repro;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
@@ -46,7 +46,7 @@ class ReproReplicasIT {
   void volumesComeBackAfterEveryCrash() throws Exception {
     // With fewer rounds than moments of a crash, the command says INCONCLUSIVE.
     JsonNode report = repro(ROUNDS < 5 ? 1 : 0, "crash-loop", "--rounds=" + ROUNDS);
-    assertThat(report.path("problem").asText()).isEmpty();
+    assertThat(report.path("problem").asString()).isEmpty();
     assertThat(report.path("rounds")).hasSize(ROUNDS);
     assertThat(report.path("wrong")).isEmpty();
   }
@@ -62,6 +62,6 @@ class ReproReplicasIT {
   @Tag("soak")
   void longhornBeforeItsFixNeverComesBack() throws Exception {
     JsonNode report = repro(1, "crash-loop", "--variant=longhorn-before");
-    assertThat(report.path("problem").asText()).contains("creating it failed", "is there already");
+    assertThat(report.path("problem").asString()).contains("creating it failed", "is there already");
   }
 }

@@ -3,7 +3,7 @@ package io.lockstep.system.repro;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
@@ -42,7 +42,7 @@ class ReproSnapshotApplyIT {
   void cubefsBeforeItsFixDies() throws Exception {
     JsonNode report = repro("cubefs-before", 1);
     assertThat(report.path("crashes").asInt()).isPositive();
-    assertThat(report.path("lastWords").asText()).contains("is closed");
+    assertThat(report.path("lastWords").asString()).contains("is closed");
   }
 
   @Test

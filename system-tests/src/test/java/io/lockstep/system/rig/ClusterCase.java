@@ -2,7 +2,7 @@ package io.lockstep.system.rig;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.io.IOException;

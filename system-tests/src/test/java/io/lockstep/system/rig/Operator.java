@@ -2,7 +2,7 @@ package io.lockstep.system.rig;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Shell;
 import io.lockstep.system.rig.TestCluster.Said;
@@ -92,11 +92,11 @@ public record Operator(Path home, List<String> machine) {
   public String leader() throws Exception {
     return masters()
         .valueStream()
-        .filter(row -> row.path("role").asText().equals("leads"))
+        .filter(row -> row.path("role").asString().equals("leads"))
         .findFirst()
         .orElseThrow()
         .path("master")
-        .asText();
+        .asString();
   }
 
   public void findsNothing() {

@@ -2,7 +2,7 @@ package io.lockstep.system.rig;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -37,8 +37,8 @@ record Replicas(TestCluster cluster) {
   private List<JsonNode> markedObjects() throws IOException {
     List<JsonNode> objects = new ArrayList<>();
     for (JsonNode volume : ask("volume", "list", "--output=json")) {
-      if (volume.path("state").asText().equals("LIVE")) {
-        ask("heal", "list", volume.path("name").asText(), "--output=json").forEach(objects::add);
+      if (volume.path("state").asString().equals("LIVE")) {
+        ask("heal", "list", volume.path("name").asString(), "--output=json").forEach(objects::add);
       }
     }
     return objects;

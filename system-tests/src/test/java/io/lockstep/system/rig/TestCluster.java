@@ -1,8 +1,8 @@
 package io.lockstep.system.rig;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.ChildJvm;
 import io.lockstep.core.DurableFiles;
@@ -383,8 +383,8 @@ public final class TestCluster implements AutoCloseable {
   public String leaderOrNone() throws Exception {
     String out = ask("master", "list", "--output=json").out();
     for (JsonNode row : JSON.readTree(out.isEmpty() ? "[]" : out)) {
-      if (row.path("role").asText().equals("leads")) {
-        return row.path("master").asText();
+      if (row.path("role").asString().equals("leads")) {
+        return row.path("master").asString();
       }
     }
     return "";
@@ -591,7 +591,7 @@ public final class TestCluster implements AutoCloseable {
         .filter(row -> row.path("member").asInt() == member)
         .limit(1)
         .flatMap(first -> rows.stream().filter(row -> row.path("name").equals(first.path("name"))))
-        .map(row -> row.path("mode").asText())
+        .map(row -> row.path("mode").asString())
         .reduce((one, other) -> one.equals("RW") ? other : one)
         .orElse("none");
   }
@@ -602,7 +602,7 @@ public final class TestCluster implements AutoCloseable {
     List<JsonNode> rows =
         members()
             .valueStream()
-            .filter(row -> row.path("address").asText().equals(address))
+            .filter(row -> row.path("address").asString().equals(address))
             .toList();
     if (rows.isEmpty()) {
       throw new IllegalStateException("no member at " + address);

@@ -4,7 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
@@ -162,9 +162,9 @@ class AccountQuotasIT extends ClusterCase {
           assertThat(listing.path("counting").asBoolean(true)).isFalse();
           Map<String, List<Long>> said = new TreeMap<>();
           for (JsonNode row : listing.path("accounts")) {
-            String kind = row.path("kind").asText();
+            String kind = row.path("kind").asString();
             said.put(
-                kind + " " + row.path(kind.equals("directory") ? "name" : "id").asText(),
+                kind + " " + row.path(kind.equals("directory") ? "name" : "id").asString(),
                 List.of(row.path("files").asLong(), row.path("bytes").asLong()));
           }
           said.remove("each-user null");
@@ -181,7 +181,7 @@ class AccountQuotasIT extends ClusterCase {
     for (String kind : List.of("user", "group")) {
       for (JsonNode row : volume.path(kind + "s")) {
         owners.put(
-            kind + " " + row.path("id").asText(),
+            kind + " " + row.path("id").asString(),
             List.of(row.path("files").asLong(), row.path("bytes").asLong()));
       }
     }

@@ -3,8 +3,8 @@ package io.lockstep.system.volumes;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 import io.lockstep.core.Await;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Needs;
@@ -163,7 +163,7 @@ class BranchesIT extends ClusterCase {
   private static void assertHasExactlyItsReplicas(int storage) throws Exception {
     Set<Long> placed = new TreeSet<>();
     for (JsonNode member : cluster.members()) {
-      if (member.path("name").asText().equals(TestCluster.storage(storage))) {
+      if (member.path("name").asString().equals(TestCluster.storage(storage))) {
         placed.add(member.path("set").asLong());
       }
     }

@@ -139,7 +139,7 @@ final class BranchingVolume {
     cluster.stop(role());
     succeeds("snapshot", "revert", name, snapshot);
     for (String made :
-        succeeds("snapshot", "list", name, "--output=json").json().findValuesAsText("name")) {
+        succeeds("snapshot", "list", name, "--output=json").json().findValuesAsString("name")) {
       if (made.startsWith("before-revert-")) {
         // It may be on its way out already.
         cluster.ask("snapshot", "delete", name, made);

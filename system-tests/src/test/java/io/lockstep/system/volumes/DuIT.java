@@ -4,8 +4,8 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
@@ -65,7 +65,7 @@ class DuIT extends ClusterCase {
     for (String owner : List.of("users 4000000111", "groups 4000000112")) {
       String[] words = owner.split(" ", -1);
       assertThat(volume.get(words[0]))
-          .filteredOn(row -> row.get("id").asText().equals(words[1]))
+          .filteredOn(row -> row.get("id").asString().equals(words[1]))
           .map(row -> List.of(row.get("bytes").asLong(), row.get("files").asLong()))
           .containsExactly(List.of(5 * MIB, 2L));
     }

@@ -283,7 +283,7 @@ class SnapshotIT extends ClusterCase {
     String later = change(top, "seq 7 >>c; rm e; sync -d c");
 
     Said made = succeeds("snapshot", "clone", "origin", "s", "twin", "--output=json");
-    assertThat(made.json().path("state").asText()).isEqualTo("LIVE");
+    assertThat(made.json().path("state").asString()).isEqualTo("LIVE");
     assertThat(largeLayersWithTwoNames()).as("links to d/a").isEqualTo(6);
     Said refused = cluster.ask("snapshot", "clone", "origin", "s", "twin");
     assertThat(refused.exitCode()).isEqualTo(1);

@@ -3,7 +3,7 @@ package io.lockstep.system.volumes;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
@@ -56,7 +56,7 @@ class VolumeCheckIT extends ClusterCase {
   void damageIsNamedAndAnEqualVolumeIsEqual() throws Exception {
     Said equal = check();
     assertThat(equal.exitCode()).as(equal.out() + equal.err()).isZero();
-    assertThat(equal.json().get(0).path("verdict").asText()).isEqualTo("EQUAL");
+    assertThat(equal.json().get(0).path("verdict").asString()).isEqualTo("EQUAL");
     assertThat(equal.json().get(0).path("files").asInt()).isEqualTo(SIZES.length + 2);
 
     int member = cluster.memberOn(2).path("member").asInt();
@@ -112,7 +112,7 @@ class VolumeCheckIT extends ClusterCase {
     Await.until("one replica is left", () -> members().size() == 1);
     Said scrub = cluster.ask("scrub", VOLUME);
     assertThat(scrub.exitCode()).as(scrub.out() + scrub.err()).isZero();
-    int last = Integer.parseInt(members().get(0).path("name").asText().replace("storage-", ""));
+    int last = Integer.parseInt(members().get(0).path("name").asString().replace("storage-", ""));
     assertThat(object(last, SIZES[0])).hasBinaryContent(right);
   }
 
@@ -156,7 +156,7 @@ class VolumeCheckIT extends ClusterCase {
     List<JsonNode> matching = new ArrayList<>();
     for (JsonNode difference : said.json().get(0).path("differences")) {
       assertThat(difference.path("member").asInt()).as(difference.toString()).isEqualTo(member);
-      if (difference.path("file").asText().endsWith(file)
+      if (difference.path("file").asString().endsWith(file)
           && (offset == -2 || difference.path("offset").asLong() == offset)) {
         matching.add(difference);
       }

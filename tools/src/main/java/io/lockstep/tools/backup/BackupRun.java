@@ -2,7 +2,7 @@ package io.lockstep.tools.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
@@ -165,7 +165,7 @@ public final class BackupRun {
             existing.isEmpty()
                 ? storeNewSnapshot(repository, workspace, snapshot, newest(before))
                 : store(repository, workspace, existing, snapshotMs, newest(before));
-        repository.markComplete(summary.path("snapshot_id").asText());
+        repository.markComplete(summary.path("snapshot_id").asString());
         return summary;
       } catch (UserError e) {
         if (!Symptom.FULL.isIn(e.getMessage())) {

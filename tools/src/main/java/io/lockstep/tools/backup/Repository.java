@@ -1,6 +1,6 @@
 package io.lockstep.tools.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.backup.Restic.Call;

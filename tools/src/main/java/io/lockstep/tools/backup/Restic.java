@@ -2,9 +2,9 @@ package io.lockstep.tools.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import io.lockstep.tools.records.Json;
 import io.lockstep.core.IoReason;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
@@ -41,7 +41,6 @@ final class Restic {
   static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss.SSS").withZone(ZoneOffset.UTC);
 
-  private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern VERSION = Pattern.compile("restic (\\d+)\\.(\\d+)\\.");
   private static final int OLDEST_MINOR = 14;
   private static final int NOT_FOUND = 127;
@@ -155,9 +154,9 @@ final class Restic {
   /** A line of {@code --json}. Other text gives a missing node. */
   static JsonNode json(String line) {
     try {
-      return JSON.readTree(line.replaceFirst("^\\e\\[2K", ""));
-    } catch (JsonProcessingException e) {
-      return JSON.missingNode();
+      return Json.MAPPER.readTree(line.replaceFirst("^\\e\\[2K", ""));
+    } catch (JacksonException e) {
+      return Json.MAPPER.missingNode();
     }
   }
 
@@ -228,10 +227,10 @@ final class Restic {
     tryRun(Call.brief(List.of("cat", "lock", id), text::append));
     JsonNode lock = json(text.toString());
     try {
-      long timeMs = OffsetDateTime.parse(lock.path("time").asText()).toInstant().toEpochMilli();
+      long timeMs = OffsetDateTime.parse(lock.path("time").asString()).toInstant().toEpochMilli();
       return Optional.of(
           new OwnRestics.Writer(
-              lock.path("hostname").asText(),
+              lock.path("hostname").asString(),
               lock.path("uid").asLong(),
               lock.path("pid").asLong(),
               timeMs));
@@ -331,8 +330,8 @@ final class Restic {
         !error.isObject()
             ? line
             : error.has("item")
-                ? "cannot read " + error.path("item") + " " + error.at("/error/message").asText()
-                : error.path("message").asText(line);
+                ? "cannot read " + error.path("item") + " " + error.at("/error/message").asString()
+                : error.path("message").asString(line);
     return text.replaceFirst("^Fatal: ", "").replace("\n", "; ").strip();
   }
 }

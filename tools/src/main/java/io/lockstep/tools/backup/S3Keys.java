@@ -2,9 +2,9 @@ package io.lockstep.tools.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import io.lockstep.tools.records.Json;
 import io.lockstep.core.GroupTimeout;
 import io.lockstep.core.IoReason;
 import io.lockstep.tools.UserError;
@@ -98,20 +98,20 @@ final class S3Keys {
       process.getOutputStream().close();
       JsonNode said;
       try (InputStream out = process.getInputStream()) {
-        said = new ObjectMapper().readTree(out.readNBytes(1 << 16));
+        said = Json.MAPPER.readTree(out.readNBytes(1 << 16));
       }
       int exitCode = process.onExit().join().exitValue();
       Map<String, String> keys =
           variables(
-              said.path("AccessKeyId").asText(""),
-              said.path("SecretAccessKey").asText(""),
-              said.path("SessionToken").asText(""));
+              said.path("AccessKeyId").asString(""),
+              said.path("SecretAccessKey").asString(""),
+              said.path("SessionToken").asString(""));
       if (exitCode == 0 && !keys.containsValue("")) {
         // restic runs no command without arguments.
         return new Found(keys, said.hasNonNull("Expiration") && words.size() > 1);
       }
       problem = "exit code " + exitCode;
-    } catch (JsonProcessingException e) {
+    } catch (JacksonException e) {
       problem = "its output is not JSON";
     } catch (IOException e) {
       problem = IoReason.of(e);

@@ -1,6 +1,6 @@
 package io.lockstep.tools.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.metadata.catalogue.VolumeOperations;
 import io.lockstep.tools.UserError;
 import java.time.OffsetDateTime;
@@ -23,15 +23,15 @@ public record StoredBackup(
 
   /** Empty if the tags name no valid volume. */
   static Optional<StoredBackup> of(JsonNode snapshot) {
-    List<String> tags = snapshot.path("tags").valueStream().map(JsonNode::asText).toList();
+    List<String> tags = snapshot.path("tags").valueStream().map(JsonNode::asString).toList();
     if (VolumeOperations.badName(value(tags, VOLUME)) != null) {
       return Optional.empty();
     }
     long createdMs =
-        OffsetDateTime.parse(snapshot.path("time").asText()).toInstant().toEpochMilli();
+        OffsetDateTime.parse(snapshot.path("time").asString()).toInstant().toEpochMilli();
     return Optional.of(
         new StoredBackup(
-            snapshot.path("id").asText(),
+            snapshot.path("id").asString(),
             value(tags, VOLUME),
             value(tags, ORIGIN),
             createdMs,

@@ -1,7 +1,7 @@
 package io.lockstep.tools.cli;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
+import io.lockstep.tools.records.Json;
+import tools.jackson.core.JsonGenerator;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
@@ -206,22 +206,22 @@ final class SnapshotDiffCommand implements Callable<Integer> {
 
   private void printJson(Source source, @Nullable ChangedBytes counter)
       throws Outcome, IOException {
-    JsonGenerator json = new JsonFactory().createGenerator(output.out()).useDefaultPrettyPrinter();
+    JsonGenerator json = Json.MAPPER.writerWithDefaultPrettyPrinter().createGenerator(output.out());
     json.writeStartArray();
     print(
         source,
         counter,
         (line, changedBytes) -> {
           json.writeStartObject();
-          json.writeStringField("change", change(line));
+          json.writeStringProperty("change", change(line));
           writePath(json, "path", line.path());
           if (!line.formerPath().isEmpty()) {
             writePath(json, "formerPath", line.formerPath());
           }
           FileType type = (line.to() == null ? line.from() : line.to()).getType();
-          json.writeStringField("type", type.name().toLowerCase(Locale.ROOT));
+          json.writeStringProperty("type", type.name().toLowerCase(Locale.ROOT));
           if (changedBytes.isPresent()) {
-            json.writeNumberField("changedBytes", changedBytes.getAsLong());
+            json.writeNumberProperty("changedBytes", changedBytes.getAsLong());
           }
           json.writeEndObject();
         });
@@ -230,11 +230,10 @@ final class SnapshotDiffCommand implements Callable<Integer> {
     json.flush();
   }
 
-  private static void writePath(JsonGenerator json, String key, ByteString path)
-      throws IOException {
-    json.writeStringField(key, path.toStringUtf8());
+  private static void writePath(JsonGenerator json, String key, ByteString path) {
+    json.writeStringProperty(key, path.toStringUtf8());
     if (!path.isValidUtf8()) {
-      json.writeBinaryField(key + "Base64", path.toByteArray());
+      json.writeBinaryProperty(key + "Base64", path.toByteArray());
     }
   }
 

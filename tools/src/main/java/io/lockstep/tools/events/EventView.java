@@ -1,6 +1,6 @@
 package io.lockstep.tools.events;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import io.lockstep.tools.records.Json;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.EventRow;
 
@@ -31,10 +31,5 @@ public record EventView(
   /** In one line. */
   public String json() {
     return Json.MAPPER.valueToTree(this).toString();
-  }
-
-  /** Loaded only when needed, as that takes longer than printing lines. */
-  private static final class Json {
-    static final ObjectMapper MAPPER = new ObjectMapper();
   }
 }

@@ -1,7 +1,7 @@
 package io.lockstep.tools.kubernetes;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -75,7 +75,7 @@ final class DrainGuards {
     JsonNode image = seen.pod(node.name()).at("/spec/containers/0/image");
     if (guard.isMissingNode()) {
       JsonNode template = template();
-      ObjectNode spec = template.at("/template/spec").deepCopy();
+      ObjectNode spec = (ObjectNode) template.at("/template/spec").deepCopy();
       spec.put("nodeName", node.name());
       if (proven) {
         ((ObjectNode) spec.at("/containers/0")).set("image", image);

@@ -1,8 +1,9 @@
 package io.lockstep.tools.kubernetes;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.MissingNode;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import io.lockstep.tools.records.Json;
+import tools.jackson.databind.node.MissingNode;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.HostPort;
 import java.io.IOException;
@@ -31,7 +32,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Calls the API server with the service account of this pod. Immutable. */
 public final class KubernetesApi {
-  static final ObjectMapper JSON = new ObjectMapper();
   private static final Path ACCOUNT = Path.of("/var/run/secrets/kubernetes.io/serviceaccount");
   private static final long CALL_S = 10;
   private static final int NOT_FOUND = 404;
@@ -123,15 +123,15 @@ public final class KubernetesApi {
   }
 
   static String name(JsonNode object) {
-    return object.at("/metadata/name").asText();
+    return object.at("/metadata/name").asString();
   }
 
   static String version(JsonNode object) {
-    return object.at("/metadata/resourceVersion").asText();
+    return object.at("/metadata/resourceVersion").asString();
   }
 
   static String label(JsonNode object, String key) {
-    return object.at("/metadata/labels").path(key).asText();
+    return object.at("/metadata/labels").path(key).asString();
   }
 
   private JsonNode call(String method, String path, @Nullable Object body, Set<Integer> harmless)
@@ -149,7 +149,7 @@ public final class KubernetesApi {
                 method,
                 body == null
                     ? HttpRequest.BodyPublishers.noBody()
-                    : HttpRequest.BodyPublishers.ofByteArray(JSON.writeValueAsBytes(body)))
+                    : HttpRequest.BodyPublishers.ofByteArray(Json.MAPPER.writeValueAsBytes(body)))
             .build();
     // The request's own timeout would not cover the body of the answer.
     CompletableFuture<HttpResponse<byte[]>> pending =
@@ -168,10 +168,12 @@ public final class KubernetesApi {
                 + ": "
                 + new String(response.body(), StandardCharsets.UTF_8).strip());
       }
-      return JSON.readTree(response.body());
+      return Json.MAPPER.readTree(response.body());
     } catch (ExecutionException | TimeoutException e) {
       pending.cancel(true);
       throw new IOException("Kubernetes does not answer " + method + " " + path + ": " + e, e);
+    } catch (JacksonException e) {
+      throw new IOException("Kubernetes answers " + method + " " + path + " without JSON", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted during " + method + " " + path, e);

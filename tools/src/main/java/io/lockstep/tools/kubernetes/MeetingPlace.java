@@ -1,7 +1,8 @@
 package io.lockstep.tools.kubernetes;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.lockstep.tools.records.Json;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
@@ -124,7 +125,7 @@ final class MeetingPlace {
       forNodes.put(TOKEN, TokenText.of(machine.token(1000, Duration.ofDays(7))));
       create(cluster, forNodes);
     }
-    ObjectNode removed = KubernetesApi.JSON.createObjectNode();
+    ObjectNode removed = Json.MAPPER.createObjectNode();
     found.keySet().stream()
         .filter(key -> key.startsWith(MASTER) && !addresses.containsKey(key))
         .forEach(removed::putNull);
@@ -153,7 +154,7 @@ final class MeetingPlace {
     Map<String, String> values = new TreeMap<>();
     for (Map.Entry<String, JsonNode> each :
         api.get(api.path("secrets/" + secret)).path("data").properties()) {
-      if (each.getValue().isTextual() && !each.getValue().asText().isEmpty()) {
+      if (each.getValue().isString() && !each.getValue().asString().isEmpty()) {
         values.put(
             each.getKey(), new String(each.getValue().binaryValue(), StandardCharsets.UTF_8));
       }

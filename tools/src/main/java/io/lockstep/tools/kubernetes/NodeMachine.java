@@ -214,7 +214,7 @@ public final class NodeMachine {
         && api.get(api.path(Steward.RECORD))
             .path("data")
             .path(Steward.MASTER_TO)
-            .asText()
+            .asString()
             .equals(self.name())) {
       PrivateDirectory.make(master);
     }

@@ -1,7 +1,8 @@
 package io.lockstep.tools.kubernetes;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
+import io.lockstep.tools.records.Json;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.util.List;
@@ -56,7 +57,7 @@ record NodeObjects(
     StringJoiner selector = new StringJoiner(",");
     set.at("/spec/template/spec/nodeSelector")
         .properties()
-        .forEach(each -> selector.add(each.getKey() + "=" + each.getValue().asText()));
+        .forEach(each -> selector.add(each.getKey() + "=" + each.getValue().asString()));
     return new NodeObjects(
         revision,
         index(api.list("/api/v1/nodes", selector.toString()), KubernetesApi::name),
@@ -78,15 +79,15 @@ record NodeObjects(
 
   /** Until it is scheduled, the pod of a DaemonSet names its node only in its affinity. */
   private static String nodeOf(JsonNode pod) {
-    String bound = pod.at("/spec/nodeName").asText();
+    String bound = pod.at("/spec/nodeName").asString();
     return bound.isEmpty()
-        ? pod.at("/spec/affinity").findPath("matchFields").at("/0/values/0").asText()
+        ? pod.at("/spec/affinity").findPath("matchFields").at("/0/values/0").asString()
         : bound;
   }
 
   /** Kubernetes gives the present template the highest revision, also after a rollback. */
   static String revision(JsonNode set, JsonNode history) {
-    if (!set.at("/spec/updateStrategy/type").asText().equals("OnDelete")
+    if (!set.at("/spec/updateStrategy/type").asString().equals("OnDelete")
         || set.at("/status/observedGeneration").asLong()
             != set.at("/metadata/generation").asLong()) {
       return "";
@@ -129,7 +130,7 @@ record NodeObjects(
   /** Autoscalers drain a node without a cordon. */
   private static boolean isBeingRemoved(JsonNode node) {
     return isDeleted(node)
-        || node.at("/spec/taints").findValuesAsText("key").stream()
+        || node.at("/spec/taints").findValuesAsString("key").stream()
             .anyMatch(REMOVAL_TAINTS::contains);
   }
 
@@ -143,7 +144,7 @@ record NodeObjects(
     boolean keep = !(open && isBeingRemoved(nodes.get(node)));
     return guard(node).isMissingNode() || guard(node).at("/metadata/annotations").has(KEEP) == keep
         ? Optional.empty()
-        : Optional.of(KubernetesApi.JSON.createObjectNode().put(KEEP, keep ? "true" : null));
+        : Optional.of(Json.MAPPER.createObjectNode().put(KEEP, keep ? "true" : null));
   }
 
   JsonNode pod(String node) {
@@ -160,13 +161,13 @@ record NodeObjects(
     }
     if (phase(pod).equals("Pending")
         || pod.at("/status/containerStatuses/0/state/waiting/reason")
-            .asText()
+            .asString()
             .equals("CrashLoopBackOff")) {
       return PoolNode.Pod.DEAD;
     }
     for (JsonNode condition : pod.at("/status/conditions")) {
-      if (condition.path("type").asText().equals("Ready")
-          && condition.path("status").asText().equals("True")) {
+      if (condition.path("type").asString().equals("Ready")
+          && condition.path("status").asString().equals("True")) {
         return PoolNode.Pod.READY;
       }
     }
@@ -182,7 +183,7 @@ record NodeObjects(
   }
 
   static String phase(JsonNode pod) {
-    return pod.at("/status/phase").asText();
+    return pod.at("/status/phase").asString();
   }
 
   static boolean isDeleted(JsonNode object) {

@@ -1,6 +1,6 @@
 package io.lockstep.tools.kubernetes;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
@@ -104,7 +104,7 @@ public final class Steward {
     Fleet fleet = new Fleet(cluster.get(), nodes, words(before, "machines"));
     Evacuation evacuation = Evacuation.decide(fleet, words(before, "draining"));
     MasterMove move =
-        new MasterMove(before.path("masterFrom").asText(), before.path(MASTER_TO).asText())
+        new MasterMove(before.path("masterFrom").asString(), before.path(MASTER_TO).asString())
             .next(fleet, evacuation.machines());
     Turn turn =
         move.isDue(fleet)
@@ -140,9 +140,9 @@ public final class Steward {
       version = KubernetesApi.version(record);
       changedNs = System.nanoTime();
     }
-    return record.at("/data/steward").asText().equals(self)
+    return record.at("/data/steward").asString().equals(self)
         || System.nanoTime() - changedNs > TAKE_OVER_NS
-        || (record.at("/data/health").asText().equals(NO_LEADER) && survey().isPresent());
+        || (record.at("/data/health").asString().equals(NO_LEADER) && survey().isPresent());
   }
 
   private Optional<SafetyMargin> survey() {
@@ -155,7 +155,7 @@ public final class Steward {
   }
 
   private static Set<String> words(JsonNode data, String key) {
-    return Stream.of(data.path(key).asText().split(","))
+    return Stream.of(data.path(key).asString().split(","))
         .filter(word -> !word.isEmpty())
         .collect(Collectors.toSet());
   }

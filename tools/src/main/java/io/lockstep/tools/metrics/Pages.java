@@ -1,7 +1,7 @@
 package io.lockstep.tools.metrics;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
 import com.google.protobuf.ByteString;
 import io.lockstep.fs.vfs.SlowOperations;
 import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;

@@ -1,10 +1,11 @@
 package io.lockstep.tools.records;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import java.io.IOException;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
 import java.io.StringWriter;
 import java.util.HashMap;
 import java.util.Map;
@@ -19,17 +20,17 @@ final class PlainJson {
 
   /** Writes the fields of a value. */
   interface Fields<T> {
-    void write(T value, JsonGenerator out) throws IOException;
+    void write(T value, JsonGenerator out);
   }
 
   /** The values that are not null, by paths such as {@code /process/pid}. */
   private final Map<String, String> values = new HashMap<>();
 
-  PlainJson(String text) throws IOException {
-    try (JsonParser in = JSON.createParser(text)) {
+  PlainJson(String text) {
+    try (JsonParser in = JSON.createParser(ObjectReadContext.empty(), text)) {
       for (JsonToken token = in.nextToken(); token != null; token = in.nextToken()) {
         if (token.isScalarValue() && token != JsonToken.VALUE_NULL) {
-          values.put(in.getParsingContext().pathAsPointer().toString(), in.getText());
+          values.put(in.streamReadContext().pathAsPointer().toString(), in.getString());
         }
       }
     }
@@ -44,9 +45,9 @@ final class PlainJson {
     return Long.parseLong(values.getOrDefault(path, "0"));
   }
 
-  static <T> String text(T value, Fields<T> fields) throws IOException {
+  static <T> String text(T value, Fields<T> fields) {
     StringWriter text = new StringWriter();
-    try (JsonGenerator out = JSON.createGenerator(text)) {
+    try (JsonGenerator out = JSON.createGenerator(ObjectWriteContext.empty(), text)) {
       out.writeStartObject();
       fields.write(value, out);
       out.writeEndObject();
@@ -55,12 +56,12 @@ final class PlainJson {
   }
 
   static <T> void writeObject(JsonGenerator out, String name, @Nullable T value, Fields<T> fields)
-      throws IOException {
+      {
     if (value == null) {
-      out.writeNullField(name);
+      out.writeNullProperty(name);
       return;
     }
-    out.writeObjectFieldStart(name);
+    out.writeObjectPropertyStart(name);
     fields.write(value, out);
     out.writeEndObject();
   }

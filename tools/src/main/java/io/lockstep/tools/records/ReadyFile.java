@@ -1,8 +1,8 @@
 package io.lockstep.tools.records;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonProcessingException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JacksonException;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Shell;
 import io.lockstep.fs.kernel.PidNamespace;
@@ -127,36 +127,36 @@ public record ReadyFile(
     return fromJson(DurableFiles.textOrEmpty(file));
   }
 
-  String toJson() throws IOException {
+  String toJson() {
     return PlainJson.text(this, ReadyFile::writeFields);
   }
 
-  private void writeFields(JsonGenerator out) throws IOException {
-    out.writeStringField("role", role);
+  private void writeFields(JsonGenerator out) {
+    out.writeStringProperty("role", role);
     PlainJson.writeObject(out, "process", process, ReadyFile::writeProcess);
-    out.writeStringField("address", address);
-    out.writeNumberField("startMs", startMs);
+    out.writeStringProperty("address", address);
+    out.writeNumberProperty("startMs", startMs);
     PlainJson.writeObject(out, "mount", mount, ReadyFile::writeMount);
     PlainJson.writeObject(out, "keeper", keeper, ReadyFile::writeProcess);
-    out.writeStringField("arguments", arguments);
-    out.writeNumberField("connection", connection);
-    out.writeNumberField("pidNamespace", pidNamespace);
+    out.writeStringProperty("arguments", arguments);
+    out.writeNumberProperty("connection", connection);
+    out.writeNumberProperty("pidNamespace", pidNamespace);
   }
 
-  private static void writeProcess(ProcessIdentity process, JsonGenerator out) throws IOException {
-    out.writeNumberField("pid", process.pid());
-    out.writeNumberField("startTicks", process.startTicks());
-    out.writeStringField("boot", process.boot());
+  private static void writeProcess(ProcessIdentity process, JsonGenerator out) {
+    out.writeNumberProperty("pid", process.pid());
+    out.writeNumberProperty("startTicks", process.startTicks());
+    out.writeStringProperty("boot", process.boot());
   }
 
-  private static void writeMount(Mounted mount, JsonGenerator out) throws IOException {
-    out.writeStringField("admin", mount.admin());
-    out.writeNumberField("cluster", mount.cluster());
-    out.writeStringField("volume", mount.volume());
+  private static void writeMount(Mounted mount, JsonGenerator out) {
+    out.writeStringProperty("admin", mount.admin());
+    out.writeNumberProperty("cluster", mount.cluster());
+    out.writeStringProperty("volume", mount.volume());
   }
 
   /** Empty if the text is damaged. Unknown fields are ignored, and missing ones are null or 0. */
-  static Optional<ReadyFile> fromJson(String text) throws IOException {
+  static Optional<ReadyFile> fromJson(String text) {
     try {
       PlainJson json = new PlainJson(text);
       ReadyFile ready =
@@ -171,7 +171,7 @@ public record ReadyFile(
               json.number("/connection"),
               json.number("/pidNamespace"));
       return ready.process() == null ? Optional.empty() : Optional.of(ready);
-    } catch (JsonProcessingException | NumberFormatException e) {
+    } catch (JacksonException | NumberFormatException e) {
       return Optional.empty();
     }
   }

@@ -1,7 +1,7 @@
 package io.lockstep.tools.records;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonProcessingException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JacksonException;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.fs.fuse.MountTable;
 import java.io.IOException;
@@ -83,7 +83,7 @@ public record StoppedMount(
                 "true".equals(json.string("/restored")),
                 "true".equals(json.string("/onMount"))));
       }
-    } catch (JsonProcessingException | NumberFormatException e) {
+    } catch (JacksonException | NumberFormatException e) {
       // The message below fits this, too.
     }
     throw new IOException(
@@ -97,15 +97,15 @@ public record StoppedMount(
         PlainJson.text(this, StoppedMount::writeFields).getBytes(StandardCharsets.UTF_8));
   }
 
-  private void writeFields(JsonGenerator out) throws IOException {
-    out.writeStringField("kind", KIND);
-    out.writeNumberField("version", VERSION);
-    out.writeStringField("directory", directory.toString());
-    out.writeStringField("machine", machine.toString());
-    out.writeStringField("arguments", arguments);
-    out.writeNumberField("mode", mode);
-    out.writeBooleanField("restored", restored);
-    out.writeBooleanField("onMount", onMount);
+  private void writeFields(JsonGenerator out) {
+    out.writeStringProperty("kind", KIND);
+    out.writeNumberProperty("version", VERSION);
+    out.writeStringProperty("directory", directory.toString());
+    out.writeStringProperty("machine", machine.toString());
+    out.writeStringProperty("arguments", arguments);
+    out.writeNumberProperty("mode", mode);
+    out.writeBooleanProperty("restored", restored);
+    out.writeBooleanProperty("onMount", onMount);
   }
 
   /** Whether the directory is there, without a new mount, and no link has taken its place. */

@@ -8,6 +8,7 @@ import io.lockstep.tools.UserError;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -95,7 +96,7 @@ class EntriesTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"data: [", "data: a\ndata: b", "- a\n- b", "just words", "a: b: c", "\t- x"})
+      strings = {"data: [", "data: a\ndata: b", "- a\n- b", "just words", "a: b: c", "\t- x", "data: &a [[*a]]", "port: !!int x"})
   void malformedYamlIsOneLineOfMisuse(String yaml) {
     assertThatThrownBy(() -> read(yaml))
         .isInstanceOfSatisfying(UserError.class, e -> assertThat(e.exitCode()).isEqualTo(2))
@@ -126,6 +127,14 @@ class EntriesTest {
   void portMayHaveQuotesAndHostBrackets() throws Exception {
     assertThat(read(GOOD + "port: '20123'\nhost: '[::1]'"))
         .isEqualTo(read(GOOD + "port: 20123\nhost: '::1'"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1_000, 1000", "010, 8", "08, 08", "0x10, 16", "12:30, 12:30", "2027-01-31, 2027-01-31", "~, none"})
+  void plainValueMeansWhatItDidInEachRelease(String typed, String meant) throws Exception {
+    Path file = Files.writeString(directory.resolve("plain.yaml"), "name: " + typed);
+
+    assertThat(YamlFile.read(file).text("name", "none", Pattern.compile(".*"), "")).isEqualTo(meant);
   }
 
   @Test

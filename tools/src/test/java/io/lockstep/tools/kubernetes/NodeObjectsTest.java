@@ -2,7 +2,8 @@ package io.lockstep.tools.kubernetes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.lockstep.tools.records.Json;
+import tools.jackson.databind.JsonNode;
 import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.util.Map;
@@ -13,7 +14,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class NodeObjectsTest {
   private static JsonNode json(String text) throws IOException {
-    return KubernetesApi.JSON.readTree(text.replaceAll("[A-Za-z][\\w./-]*", "\"$0\""));
+    return Json.MAPPER.readTree(text.replaceAll("[A-Za-z][\\w./-]*", "\"$0\""));
   }
 
   @Test

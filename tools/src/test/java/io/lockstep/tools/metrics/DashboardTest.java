@@ -2,7 +2,7 @@ package io.lockstep.tools.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import tools.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +31,7 @@ class DashboardTest {
     List<String> queries =
         new ObjectMapper()
             .readTree(FILES.resolve("grafana.json").toFile())
-            .findValuesAsText("expr");
+            .findValuesAsString("expr");
     assertThat(queries).isNotEmpty();
     queries.add(Files.readString(FILES.resolve("alerts.yml")));
     for (String query : queries) {

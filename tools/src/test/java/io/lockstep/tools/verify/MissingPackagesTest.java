@@ -23,15 +23,15 @@ class MissingPackagesTest {
 
   @Test
   void dnfGetsItsOwnNames() throws Exception {
-    assertThat(with("dnf", "\"$any_jdk\" maven iproute2 libc6-dev"))
+    assertThat(with("dnf", "openjdk-25-jdk-headless maven iproute2 libc6-dev"))
         .matches(
             "[^\n]*: (sudo )?dnf install java-25-openjdk-devel maven iproute iproute-tc glibc-devel\nexit 1");
   }
 
   @Test
   void pacmanGetsItsOwnNames() throws Exception {
-    assertThat(with("pacman", "\"$any_jdk\" python3 iproute2 sqlite3"))
-        .matches("[^\n]*: (sudo )?pacman -S --needed jdk21-openjdk python iproute2 sqlite\nexit 1");
+    assertThat(with("pacman", "openjdk-25-jdk-headless python3 iproute2 sqlite3"))
+        .matches("[^\n]*: (sudo )?pacman -S --needed jdk25-openjdk python iproute2 sqlite\nexit 1");
   }
 
   @Test

@@ -1,9 +1,9 @@
 package io.lockstep.tools.cli.output;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SequenceWriter;
-import com.fasterxml.jackson.databind.SerializationFeature;
+import tools.jackson.core.StreamWriteFeature;
+import io.lockstep.tools.records.Json;
+import tools.jackson.databind.SequenceWriter;
+import tools.jackson.databind.SerializationFeature;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
@@ -35,16 +35,11 @@ public final class LongList<T> {
   }
 
   private static SequenceWriter beginArray(PrintWriter out) {
-    try {
-      return new ObjectMapper()
-          .enable(SerializationFeature.INDENT_OUTPUT)
-          .disable(SerializationFeature.FLUSH_AFTER_WRITE_VALUE)
-          .disable(JsonGenerator.Feature.AUTO_CLOSE_TARGET)
-          .writer()
-          .writeValuesAsArray(out);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return Json.MAPPER
+        .writerWithDefaultPrettyPrinter()
+        .without(SerializationFeature.FLUSH_AFTER_WRITE_VALUE)
+        .without(StreamWriteFeature.AUTO_CLOSE_TARGET)
+        .writeValuesAsArray(out);
   }
 
   public void add(List<T> rows) {
@@ -53,11 +48,7 @@ public final class LongList<T> {
       table.maybePrintPart(out);
       return;
     }
-    try {
-      json.writeAll(rows);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    json.writeAll(rows);
   }
 
   public void end() {
@@ -65,11 +56,7 @@ public final class LongList<T> {
       table.print(out);
       return;
     }
-    try {
-      json.close();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    json.close();
     out.println();
     out.flush();
   }

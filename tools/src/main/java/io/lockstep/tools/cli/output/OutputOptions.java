@@ -1,8 +1,8 @@
 package io.lockstep.tools.cli.output;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
+import tools.jackson.core.JacksonException;
+import io.lockstep.tools.records.Json;
+import tools.jackson.databind.SerializationFeature;
 import java.io.PrintWriter;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -67,13 +67,7 @@ public final class OutputOptions {
       }
       return;
     }
-    try {
-      // Created only when needed, as that takes longer than printing a table.
-      ObjectMapper json = new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
-      out.println(json.writeValueAsString(value));
-      out.flush();
-    } catch (JsonProcessingException e) {
-      throw new IllegalStateException("rows that are no JSON: " + value, e);
-    }
+    out.println(Json.MAPPER.writerWithDefaultPrettyPrinter().writeValueAsString(value));
+    out.flush();
   }
 }
