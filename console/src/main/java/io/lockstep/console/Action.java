@@ -90,10 +90,8 @@ record Action(AdminConnection connection, Map<String, String> form) {
         connection.status(ClusterOptions.ASK_NS).getDaemonsList().stream()
             .filter(row -> Words.id(row.getDaemon()).equals(field("daemon")))
             .findFirst()
-            .orElseThrow(
-                () ->
-                    UserError.failed(
-                        "the cluster has no disk with the id \"%s\"", field("daemon")));
+            .orElseThrow(() ->
+                UserError.failed("the cluster has no disk with the id \"%s\"", field("daemon")));
     return daemon.getDaemon();
   }
 

@@ -17,12 +17,8 @@ class OutlookTest {
   void roomIsForAsManyReplicasAsWritesGetNow(int alive, String diskClass, int replicas) {
     List<DaemonRow> daemons =
         IntStream.range(0, 4)
-            .mapToObj(
-                i ->
-                    DaemonRow.newBuilder()
-                        .setAlive(i < alive)
-                        .setDiskClass(i < 2 ? "ssd" : "")
-                        .build())
+            .mapToObj(i ->
+                DaemonRow.newBuilder().setAlive(i < alive).setDiskClass(i < 2 ? "ssd" : "").build())
             .toList();
     VolumeRow volume =
         VolumeRow.newBuilder()

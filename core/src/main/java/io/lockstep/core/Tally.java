@@ -50,12 +50,11 @@ public final class Tally {
   /** The totals of each kind that has occurred, by its name in lower case. */
   public static Map<String, Totals> totals(Map<? extends Enum<?>, Tally> tallies) {
     Map<String, Totals> all = new TreeMap<>();
-    tallies.forEach(
-        (kind, tally) -> {
-          if (!tally.isEmpty()) {
-            all.put(kind.name().toLowerCase(Locale.ROOT), tally.totals());
-          }
-        });
+    tallies.forEach((kind, tally) -> {
+      if (!tally.isEmpty()) {
+        all.put(kind.name().toLowerCase(Locale.ROOT), tally.totals());
+      }
+    });
     return all;
   }
 

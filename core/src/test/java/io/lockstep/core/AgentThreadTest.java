@@ -41,11 +41,10 @@ class AgentThreadTest {
   private CountDownLatch block() {
     CountDownLatch running = new CountDownLatch(1);
     CountDownLatch goOn = new CountDownLatch(1);
-    agent.execute(
-        () -> {
-          running.countDown();
-          await(goOn);
-        });
+    agent.execute(() -> {
+      running.countDown();
+      await(goOn);
+    });
     await(running);
     return goOn;
   }
@@ -114,11 +113,10 @@ class AgentThreadTest {
     for (int i = 0; i < 5; i++) {
       int number = i;
       assertThat(
-              agent.execute(
-                  () -> {
-                    assertThat(agent.isCurrent()).isTrue();
-                    ran.add(number);
-                  }))
+              agent.execute(() -> {
+                assertThat(agent.isCurrent()).isTrue();
+                ran.add(number);
+              }))
           .isTrue();
     }
     agent.execute(done::countDown);
@@ -135,14 +133,13 @@ class AgentThreadTest {
     List<Thread> threads = new ArrayList<>();
     for (int t = 0; t < 4; t++) {
       Thread thread =
-          new Thread(
-              () -> {
-                for (int i = 0; i < 10_000; i++) {
-                  if (agent.execute(() -> ran[0]++)) {
-                    accepted.incrementAndGet();
-                  }
-                }
-              });
+          new Thread(() -> {
+            for (int i = 0; i < 10_000; i++) {
+              if (agent.execute(() -> ran[0]++)) {
+                accepted.incrementAndGet();
+              }
+            }
+          });
       thread.start();
       threads.add(thread);
     }
@@ -235,10 +232,9 @@ class AgentThreadTest {
   @Test
   void whatATaskThrowsGoesToTheHandlerAndTheAgentGoesOn() {
     CountDownLatch done = new CountDownLatch(1);
-    agent.execute(
-        () -> {
-          throw new IllegalStateException("a bug");
-        });
+    agent.execute(() -> {
+      throw new IllegalStateException("a bug");
+    });
     agent.schedule(
         0,
         () -> {
@@ -279,11 +275,10 @@ class AgentThreadTest {
   @Test
   void anAgentCanCloseItself() {
     CountDownLatch closed = new CountDownLatch(1);
-    agent.execute(
-        () -> {
-          agent.close();
-          closed.countDown();
-        });
+    agent.execute(() -> {
+      agent.close();
+      closed.countDown();
+    });
     await(closed);
     agent.close();
     assertThat(agent.execute(() -> {})).isFalse();

@@ -22,23 +22,20 @@ class AwaitTest {
 
   @Test
   void aWatchEndsWithTheFirstFailedAssertion() {
-    assertThatThrownBy(
-            () ->
-                Await.during(
-                    Await.DEADLINE, () -> assertThat(asked.incrementAndGet()).isLessThan(3)))
+    assertThatThrownBy(() ->
+            Await.during(Await.DEADLINE, () -> assertThat(asked.incrementAndGet()).isLessThan(3)))
         .isInstanceOf(AssertionError.class);
     assertThat(asked).hasValue(3);
   }
 
   @Test
   void anExceptionEndsTheWait() {
-    assertThatThrownBy(
-            () ->
-                Await.until(
-                    "a file",
-                    () -> {
-                      throw new IOException("try " + asked.incrementAndGet());
-                    }))
+    assertThatThrownBy(() ->
+            Await.until(
+                "a file",
+                () -> {
+                  throw new IOException("try " + asked.incrementAndGet());
+                }))
         .hasMessage("try 1");
   }
 
@@ -46,15 +43,14 @@ class AwaitTest {
   void aFailureSaysWhatWasAwaitedAndTheLastError() {
     AssertionError error = new AssertionError("two marks are left");
     Throwable failure =
-        catchThrowable(
-            () ->
-                Await.untilAsserted(
-                    "no mark is left",
-                    Duration.ofMillis(300),
-                    () -> {
-                      asked.incrementAndGet();
-                      throw error;
-                    }));
+        catchThrowable(() ->
+            Await.untilAsserted(
+                "no mark is left",
+                Duration.ofMillis(300),
+                () -> {
+                  asked.incrementAndGet();
+                  throw error;
+                }));
     assertThat(failure).isInstanceOf(AssertionError.class).hasMessageContaining("no mark is left");
     // A machine may be so busy that no try ends in time. A second one starts after the first.
     if (asked.get() > 1) {

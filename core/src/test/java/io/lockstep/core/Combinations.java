@@ -13,18 +13,15 @@ public final class Combinations {
     Stream<List<Object>> combinations = Stream.of(List.of());
     for (Object[] column : table.columns()) {
       combinations =
-          combinations.flatMap(
-              left ->
-                  Stream.of(column)
-                      .map(value -> Stream.concat(left.stream(), Stream.of(value)).toList()));
+          combinations.flatMap(left ->
+              Stream.of(column)
+                  .map(value -> Stream.concat(left.stream(), Stream.of(value)).toList()));
     }
     assertThat(combinations)
         .isNotEmpty()
-        .allSatisfy(
-            values ->
-                assertThat(
-                        table.rows().stream().filter(row -> row.matches(values.toArray())).count())
-                    .as("rows for %s", values)
-                    .isOne());
+        .allSatisfy(values ->
+            assertThat(table.rows().stream().filter(row -> row.matches(values.toArray())).count())
+                .as("rows for %s", values)
+                .isOne());
   }
 }

@@ -70,13 +70,12 @@ class LifeTest {
 
     Actors(Function<Runnable, Life> kind, boolean fails) {
       life =
-          kind.apply(
-              () -> {
-                teardowns.incrementAndGet();
-                if (fails) {
-                  throw new IllegalStateException("a teardown that fails");
-                }
-              });
+          kind.apply(() -> {
+            teardowns.incrementAndGet();
+            if (fails) {
+              throw new IllegalStateException("a teardown that fails");
+            }
+          });
     }
 
     /** The next step of an actor: 0 and 1 use it, 2 and 3 close it. */

@@ -52,12 +52,10 @@ class PatchTest {
   @Test
   void wrappedLinkageErrorIsNoCatch() {
     assertThatIllegalStateException()
-        .isThrownBy(
-            () ->
-                NEVER_QUOTES.assertCaughtBy(
-                    () -> {
-                      throw new AssertionError(Shell.quote("died"), new NoSuchMethodError());
-                    }))
+        .isThrownBy(() ->
+            NEVER_QUOTES.assertCaughtBy(() -> {
+              throw new AssertionError(Shell.quote("died"), new NoSuchMethodError());
+            }))
         .withMessageContaining("a linkage error");
     assertThatIllegalStateException()
         .isThrownBy(() -> NEVER_QUOTES.call(() -> Shell.quote(new NoSuchFieldError())))
@@ -67,10 +65,8 @@ class PatchTest {
   @Test
   void failureWithoutThePatchedClassIsNoCatch() {
     assertThatIllegalStateException()
-        .isThrownBy(
-            () ->
-                Patch.of(Shell.class, IS_PLAIN, "true")
-                    .assertCaughtBy(() -> assertThat(1).isZero()))
+        .isThrownBy(() ->
+            Patch.of(Shell.class, IS_PLAIN, "true").assertCaughtBy(() -> assertThat(1).isZero()))
         .withMessageContaining("never loaded");
   }
 

@@ -328,12 +328,11 @@ final class Round {
     if (wanted.getType() == FileType.REGULAR) {
       bytes.copy(file, flow);
     }
-    flow.then(
-        () -> {
-          file.close();
-          writer.finish(inode, original, flags, created);
-          checkpoints.countFile();
-        });
+    flow.then(() -> {
+      file.close();
+      writer.finish(inode, original, flags, created);
+      checkpoints.countFile();
+    });
   }
 
   /** Gives the pieces of a large file to the task group, and runs those of a small one at once. */

@@ -25,13 +25,12 @@ final class Withdrawals {
   /** Adds one seed, with its count for each reason. */
   void add(Workload workload, Map<String, Integer> counts) {
     seeds.merge(workload, 1, Integer::sum);
-    counts.forEach(
-        (reason, times) -> {
-          Sum sum = byReason.computeIfAbsent(reason, any -> new Sum());
-          sum.workloads.add(workload);
-          sum.seeds++;
-          sum.times += times;
-        });
+    counts.forEach((reason, times) -> {
+      Sum sum = byReason.computeIfAbsent(reason, any -> new Sum());
+      sum.workloads.add(workload);
+      sum.seeds++;
+      sum.times += times;
+    });
   }
 
   /** For people. A reason that only one workload has met is compared with the seeds of that one. */

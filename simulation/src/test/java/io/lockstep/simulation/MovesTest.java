@@ -52,13 +52,12 @@ class MovesTest {
     // Tiny sets are copied at once, so a member has to be dead for the haste to show.
     OptionalLong caught =
         LongStream.rangeClosed(1, 5)
-            .filter(
-                seed ->
-                    simulation(seed, hasty, Set.of(Fault.STORAGE_KILL))
-                        .run(note -> {})
-                        .problems()
-                        .stream()
-                        .anyMatch(problem -> problem.contains("P23")))
+            .filter(seed ->
+                simulation(seed, hasty, Set.of(Fault.STORAGE_KILL))
+                    .run(note -> {})
+                    .problems()
+                    .stream()
+                    .anyMatch(problem -> problem.contains("P23")))
             .findFirst();
     assertThat(caught).isPresent();
     System.out.println("caught by seed " + caught.getAsLong());

@@ -74,7 +74,8 @@ public final class Mutants {
                   "if (held.session == waiter.session)",
                   """
                   if (waiter.mode != LeaseMode.EXCLUSIVE) return false;
-                  if (held.session == waiter.session)""")),
+                  if (held.session == waiter.session)\
+                  """)),
           new Mutant(
               "I3",
               "a write is done though one member never got it",

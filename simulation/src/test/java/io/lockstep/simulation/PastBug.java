@@ -48,16 +48,14 @@ enum PastBug {
   static Variants planted(Set<PastBug> bugs) {
     SizeRules sizes = sizeRules(bugs);
     return PlantedSizeRules.variants(sizes)
-        .withPeers(
-            (role, peers) ->
-                role.equals("mount") && bugs.contains(TRUSTS_ENDED_SESSION)
-                    ? renewedToTheEnd(peers)
-                    : peers)
-        .withPeers(
-            (role, peers) ->
-                role.equals("storage") && bugs.contains(HEAL_DROPS_DIRTY_MARK)
-                    ? statsWithoutMarks(peers)
-                    : peers)
+        .withPeers((role, peers) ->
+            role.equals("mount") && bugs.contains(TRUSTS_ENDED_SESSION)
+                ? renewedToTheEnd(peers)
+                : peers)
+        .withPeers((role, peers) ->
+            role.equals("storage") && bugs.contains(HEAL_DROPS_DIRTY_MARK)
+                ? statsWithoutMarks(peers)
+                : peers)
         .with(healRules(bugs))
         .with(
             new CoherenceRules() {

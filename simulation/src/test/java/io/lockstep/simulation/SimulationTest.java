@@ -133,10 +133,9 @@ class SimulationTest {
             "timeouts.ofStat(node(inode), found)");
     long seed =
         LongStream.rangeClosed(2, 20)
-            .filter(
-                each ->
-                    mutant.call(() -> scan(each, Variants.production()).problems()).stream()
-                        .anyMatch(problem -> problem.startsWith("pipe")))
+            .filter(each ->
+                mutant.call(() -> scan(each, Variants.production()).problems()).stream()
+                    .anyMatch(problem -> problem.startsWith("pipe")))
             .findFirst()
             .orElseThrow();
     System.out.println("a listing that lends: seed " + seed);

@@ -54,12 +54,11 @@ class SwarmTest {
     plain.with(feature).configure(changed);
 
     Throwable difference =
-        Assertions.catchThrowable(
-            () ->
-                assertThat(changed)
-                    .usingRecursiveComparison()
-                    .withStrictTypeChecking()
-                    .isEqualTo(Variants.production()));
+        Assertions.catchThrowable(() ->
+            assertThat(changed)
+                .usingRecursiveComparison()
+                .withStrictTypeChecking()
+                .isEqualTo(Variants.production()));
 
     assertThat(difference != null)
         .as("%s", difference)

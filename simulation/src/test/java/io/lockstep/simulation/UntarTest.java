@@ -259,18 +259,12 @@ class UntarTest {
       if (found.size() < synced) {
         problems.add(found.size() + " names are there, but " + synced + " were synced");
       }
-      found.forEach(
-          (name, text) -> {
-            if (!text.equals(name) && (whole.containsKey(name) || !text.isEmpty())) {
-              problems.add(
-                  name
-                      + " "
-                      + whole.getOrDefault(name, "was written")
-                      + ", but has '"
-                      + text
-                      + "'");
-            }
-          });
+      found.forEach((name, text) -> {
+        if (!text.equals(name) && (whole.containsKey(name) || !text.isEmpty())) {
+          problems.add(
+              name + " " + whole.getOrDefault(name, "was written") + ", but has '" + text + "'");
+        }
+      });
       return problems;
     }
 

@@ -19,16 +19,15 @@ public final class RequestTallies {
     Tally tally = tallies.computeIfAbsent(kind, absent -> new Tally());
     int writtenBytes = payload.sizeBytes();
     long startNs = clock.nowNs();
-    return responder.through(
-        (reply, read) -> {
-          boolean ok = Replies.isOk(reply);
-          tally.onEnded(clock.nowNs() - startNs, ok);
-          if (ok) {
-            tally.onWritten(writtenBytes);
-            tally.onRead(read.sizeBytes());
-          }
-          responder.reply(reply, read);
-        });
+    return responder.through((reply, read) -> {
+      boolean ok = Replies.isOk(reply);
+      tally.onEnded(clock.nowNs() - startNs, ok);
+      if (ok) {
+        tally.onWritten(writtenBytes);
+        tally.onRead(read.sizeBytes());
+      }
+      responder.reply(reply, read);
+    });
   }
 
   /** By the name of the kind, like {@code read_object}. */

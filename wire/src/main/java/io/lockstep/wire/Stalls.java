@@ -51,12 +51,11 @@ public final class Stalls {
   public List<StallRow> rows(long nowNs) {
     forgetOld(nowNs);
     Map<Long, StallRow> oldest = new LinkedHashMap<>();
-    failing.forEach(
-        (key, failures) -> {
-          if (failures.count >= FAILURES_MIN && failures.lastNs - failures.firstNs >= AGE_MIN_NS) {
-            oldest.computeIfAbsent(key.set, set -> row(key, failures, nowNs));
-          }
-        });
+    failing.forEach((key, failures) -> {
+      if (failures.count >= FAILURES_MIN && failures.lastNs - failures.firstNs >= AGE_MIN_NS) {
+        oldest.computeIfAbsent(key.set, set -> row(key, failures, nowNs));
+      }
+    });
     return List.copyOf(oldest.values());
   }
 

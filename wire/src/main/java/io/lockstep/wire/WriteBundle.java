@@ -85,11 +85,10 @@ public final class WriteBundle {
   }
 
   private static Responder partResponder(Responder whole, Consumer<Reply> then) {
-    return whole.through(
-        (reply, payload) -> {
-          payload.release();
-          then.accept(reply);
-        });
+    return whole.through((reply, payload) -> {
+      payload.release();
+      then.accept(reply);
+    });
   }
 
   private static void answer(Responder whole, List<Reply> replies) {

@@ -18,11 +18,10 @@ class CallsTest {
   private final List<ReplyHandler> kept = new ArrayList<>();
 
   private Peer answering(ErrorCode code) {
-    return new LocalPeer(
-        (request, payload, responder) -> {
-          payload.release();
-          responder.reply(code.isOk() ? Replies.OK : Replies.failure(code, "no"), answer);
-        });
+    return new LocalPeer((request, payload, responder) -> {
+      payload.release();
+      responder.reply(code.isOk() ? Replies.OK : Replies.failure(code, "no"), answer);
+    });
   }
 
   @Test

@@ -17,12 +17,11 @@ class LocalPeerTest {
   void theHandlerGetsTheTimeoutAndTheReplyComesBack() {
     List<Request> requests = new ArrayList<>();
     LocalPeer peer =
-        new LocalPeer(
-            (request, payload, responder) -> {
-              requests.add(request);
-              assertThat(responder.peer().address()).isEqualTo("in-process");
-              responder.fail(ErrorCode.BUSY, "full");
-            });
+        new LocalPeer((request, payload, responder) -> {
+          requests.add(request);
+          assertThat(responder.peer().address()).isEqualTo("in-process");
+          responder.fail(ErrorCode.BUSY, "full");
+        });
     peer.call(
         Request.newBuilder().setSession(3).build(),
         1_500_000_000L,
@@ -37,11 +36,10 @@ class LocalPeerTest {
     CountedPayload first = new CountedPayload();
     CountedPayload second = new CountedPayload();
     LocalPeer peer =
-        new LocalPeer(
-            (request, payload, responder) -> {
-              responder.reply(Replies.OK, first);
-              responder.reply(Replies.OK, second);
-            });
+        new LocalPeer((request, payload, responder) -> {
+          responder.reply(Replies.OK, first);
+          responder.reply(Replies.OK, second);
+        });
     peer.call(
         Request.getDefaultInstance(),
         1,

@@ -22,11 +22,9 @@ class WriteBundleTest {
 
   private static List<WriteBundle.Part> parts(int... lengths) {
     return Arrays.stream(lengths)
-        .mapToObj(
-            length ->
-                new WriteBundle.Part(
-                    WriteObject.newBuilder().setOffset(length).build(),
-                    Payload.of(new byte[length])))
+        .mapToObj(length ->
+            new WriteBundle.Part(
+                WriteObject.newBuilder().setOffset(length).build(), Payload.of(new byte[length])))
         .toList();
   }
 

@@ -1,8 +1,7 @@
 package io.lockstep.console.http;
 
-import tools.jackson.core.JacksonException;
-import io.lockstep.tools.records.Json;
 import com.google.protobuf.ByteString;
+import io.lockstep.tools.records.Json;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.util.Map;
 

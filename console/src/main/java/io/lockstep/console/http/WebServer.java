@@ -115,14 +115,13 @@ public final class WebServer implements AutoCloseable {
       answered = true;
       Channel connection = context.channel();
       site.answer(request, ((InetSocketAddress) connection.remoteAddress()).getHostString())
-          .whenComplete(
-              (response, failure) -> {
-                if (failure == null) {
-                  send(connection, response);
-                } else {
-                  exceptionCaught(context, failure);
-                }
-              });
+          .whenComplete((response, failure) -> {
+            if (failure == null) {
+              send(connection, response);
+            } else {
+              exceptionCaught(context, failure);
+            }
+          });
     }
 
     /** Logs nothing that a stranger can cause. */

@@ -66,12 +66,11 @@ public record DiskDetail(
         row.getSlow().getPeersUs(),
         members.stream()
             .filter(member -> member.name().equals(disk.daemon().name()))
-            .map(
-                member ->
-                    line(
-                        member,
-                        bySet.getOrDefault(member.set(), ReplicaRow.getDefaultInstance()),
-                        createdMs.get(member.volume())))
+            .map(member ->
+                line(
+                    member,
+                    bySet.getOrDefault(member.set(), ReplicaRow.getDefaultInstance()),
+                    createdMs.get(member.volume())))
             .toList());
   }
 

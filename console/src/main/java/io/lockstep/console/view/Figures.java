@@ -39,10 +39,9 @@ public record Figures(
       machine.disks().stream()
           .map(MachineView.DiskView::daemon)
           .filter(daemon -> daemon.state() == ProcessState.RUNNING)
-          .forEach(
-              daemon ->
-                  running.put(
-                      daemon.name(), new Redundancy.Location(machine.name(), daemon.filesystem())));
+          .forEach(daemon ->
+              running.put(
+                  daemon.name(), new Redundancy.Location(machine.name(), daemon.filesystem())));
     }
     Map<Long, List<ScrubRow>> scrubs =
         status.getDaemonsList().stream()

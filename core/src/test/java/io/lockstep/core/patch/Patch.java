@@ -97,11 +97,10 @@ public final class Patch {
 
   /** Runs the scenario with this patch, and passes on its {@link AssertionError}. */
   public void run(Scenario scenario) {
-    call(
-        () -> {
-          scenario.run();
-          return null;
-        });
+    call(() -> {
+      scenario.run();
+      return null;
+    });
   }
 
   /** Returns the answer with this patch. Calls may share a loader. */

@@ -82,11 +82,10 @@ public final class VolumeClient implements AutoCloseable {
 
   public VolumeRow get(VolumeHandle handle) throws Outcome {
     return find(handle)
-        .orElseThrow(
-            () ->
-                new Outcome(
-                    ErrorCode.NOT_FOUND,
-                    "there is no volume '" + handle + "': see lockstep volume list"));
+        .orElseThrow(() ->
+            new Outcome(
+                ErrorCode.NOT_FOUND,
+                "there is no volume '" + handle + "': see lockstep volume list"));
   }
 
   /** Also with its files and snapshots. */

@@ -70,10 +70,9 @@ final class SnapshotCalls {
     for (Source volume : volumes(cluster, request)) {
       cluster.snapshots(volume.handle).stream()
           .map(row -> describe(volume, row))
-          .filter(
-              each ->
-                  matches(request.getSnapshotId(), each.getSnapshotId())
-                      && matches(request.getSourceVolumeId(), each.getSourceVolumeId()))
+          .filter(each ->
+              matches(request.getSnapshotId(), each.getSnapshotId())
+                  && matches(request.getSourceVolumeId(), each.getSourceVolumeId()))
           .forEach(found::add);
     }
     ListPage<Snapshot> page =

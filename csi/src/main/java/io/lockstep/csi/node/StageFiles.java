@@ -1,13 +1,13 @@
 package io.lockstep.csi.node;
 
-import tools.jackson.core.JacksonException;
-import io.lockstep.tools.records.Json;
 import io.lockstep.core.DurableFiles;
+import io.lockstep.tools.records.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Optional;
+import tools.jackson.core.JacksonException;
 
 /**
  * The files of one staged volume on the node. They exist before its mount, and until after it.

@@ -2,13 +2,11 @@ package io.lockstep.csi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
-import io.lockstep.tools.records.Json;
-import org.yaml.snakeyaml.Yaml;
 import io.lockstep.csi.claim.ClaimNames;
 import io.lockstep.csi.claim.ClassParameters;
 import io.lockstep.csi.claim.SnapshotHandle;
 import io.lockstep.csi.claim.VolumeHandle;
+import io.lockstep.tools.records.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,6 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvFileSource;
+import org.yaml.snakeyaml.Yaml;
+import tools.jackson.databind.JsonNode;
 
 /** What Kubernetes, its nodes and its operators have kept from a released driver stays valid. */
 class ReleasedDriverTest {
@@ -51,7 +51,8 @@ class ReleasedDriverTest {
         Files.createDirectories(directory).resolve("stage.json"),
         """
         {"format":"lockstep-stage 1","handle":"pvc-1:12","volume":12,"point":"/point",
-        "options":["handover"],"version":"0.3.0"}""");
+        "options":["handover"],"version":"0.3.0"}\
+        """);
 
     assertThat(directory).hasFileName(ClaimNames.digest("/point"));
     assertThat(new Staging(state, null, null).all())
@@ -62,7 +63,9 @@ class ReleasedDriverTest {
   @ParameterizedTest
   @CsvFileSource(files = "../tools/src/test/releases/chart-values.txt", delimiter = ' ')
   void chartHasItsValue(String chart, String pointer, String type) throws IOException {
-    JsonNode values = Json.MAPPER.valueToTree(new Yaml().load(Files.readString(CHARTS.resolve(chart + "/values.yaml"))));
+    JsonNode values =
+        Json.MAPPER.valueToTree(
+            new Yaml().load(Files.readString(CHARTS.resolve(chart + "/values.yaml"))));
     assertThat(values.at(pointer).getNodeType()).hasToString(type);
   }
 }

@@ -50,13 +50,11 @@ class StagingTest {
         .write(record);
     try (Context.CancellableContext call = Context.current().withCancellation()) {
       call.cancel(null);
-      assertThatThrownBy(
-              () ->
-                  call.call(
-                      () -> {
-                        staging.remove("handle", point);
-                        return null;
-                      }))
+      assertThatThrownBy(() ->
+              call.call(() -> {
+                staging.remove("handle", point);
+                return null;
+              }))
           .hasMessageContainingAll("ABORTED", "for the replicas");
     }
     staging.remove("other", state.resolve("other"));

@@ -66,10 +66,9 @@ public final class Backlog {
    * @param removes whether the call would take the name from a file
    */
   public void checkNotSkipped(long directory, ByteString name, boolean removes) throws Outcome {
-    failIfSkipped(
-        change ->
-            change.getRemoveEntry().getParent() == directory
-                && change.getRemoveEntry().getName().equals(name));
+    failIfSkipped(change ->
+        change.getRemoveEntry().getParent() == directory
+            && change.getRemoveEntry().getName().equals(name));
     if (removes) {
       checkNoneDropped();
     }

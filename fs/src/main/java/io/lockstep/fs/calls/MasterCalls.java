@@ -78,11 +78,10 @@ public final class MasterCalls {
   }
 
   private Reply askNow(Request request) throws Outcome {
-    return call(
-        timeoutNs -> {
-          Reply reply = master.askAny(request, timeoutNs);
-          return passes(Replies.code(reply)) ? Replies.orThrow(reply) : reply;
-        });
+    return call(timeoutNs -> {
+      Reply reply = master.askAny(request, timeoutNs);
+      return passes(Replies.code(reply)) ? Replies.orThrow(reply) : reply;
+    });
   }
 
   /**

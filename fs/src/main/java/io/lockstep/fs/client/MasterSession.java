@@ -412,13 +412,12 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     }
     LOG.warn("session {} has left nothing: its locks and unsent work are lost", current.session());
     CompletableFuture<Void> dropped = new CompletableFuture<>();
-    agent.deliver(
-        () -> {
-          setTenure(0);
-          succession.restart(current.session());
-          user.onSessionEnded("it has no heir");
-          dropped.complete(null);
-        });
+    agent.deliver(() -> {
+      setTenure(0);
+      succession.restart(current.session());
+      user.onSessionEnded("it has no heir");
+      dropped.complete(null);
+    });
     threads.waits().await(dropped, Waits.ENDLESS_NS);
   }
 

@@ -69,13 +69,12 @@ final class LockFences {
     vfs.locks().onExclusiveLost(this::onLost);
     vfs.locks()
         .inherited()
-        .forEach(
-            (handle, holder) -> {
-              change(handle, none -> holder);
-              if (vfs.locks().owesLoss(handle)) {
-                onLost(handle);
-              }
-            });
+        .forEach((handle, holder) -> {
+          change(handle, none -> holder);
+          if (vfs.locks().owesLoss(handle)) {
+            onLost(handle);
+          }
+        });
   }
 
   void onOpened(long handle, long inode, int thread) {

@@ -216,15 +216,14 @@ final class LockOperations {
    */
   private void watch(long number, long signalledNs) {
     CompletableFuture.delayedExecutor(CallWait.LOOK_NS, TimeUnit.NANOSECONDS, circles)
-        .execute(
-            () -> {
-              Pending entry = pending.get(number);
-              if (entry != null && programs.hasLeft(entry.thread, signalledNs)) {
-                giveUp(number, entry);
-              } else if (entry != null) {
-                watch(number, signalledNs);
-              }
-            });
+        .execute(() -> {
+          Pending entry = pending.get(number);
+          if (entry != null && programs.hasLeft(entry.thread, signalledNs)) {
+            giveUp(number, entry);
+          } else if (entry != null) {
+            watch(number, signalledNs);
+          }
+        });
   }
 
   private void giveUp(long number, Pending entry) {

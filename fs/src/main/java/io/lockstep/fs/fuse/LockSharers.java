@@ -216,10 +216,9 @@ final class LockSharers {
       List<ProgramDescriptor> theirs = descriptors.of(user, handle.inode);
       if (theirs.size() <= countOwn(user, sound)
           && open.stream()
-              .anyMatch(
-                  copy ->
-                      theirs.stream()
-                          .anyMatch(first -> MountDescriptors.isSameOpenFile(copy, first)))) {
+              .anyMatch(copy ->
+                  theirs.stream()
+                      .anyMatch(first -> MountDescriptors.isSameOpenFile(copy, first)))) {
         return true;
       }
     }

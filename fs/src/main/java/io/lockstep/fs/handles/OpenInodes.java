@@ -382,14 +382,13 @@ public final class OpenInodes {
       reports++;
       Arrays.fill(closingReports, reports);
       List<Long> open = new ArrayList<>();
-      entries.forEach(
-          (inode, entry) -> {
-            if (entry.state == State.DUE) {
-              entry.confirmed = false;
-            } else if (entry.state != State.CLOSING) {
-              open.add(inode);
-            }
-          });
+      entries.forEach((inode, entry) -> {
+        if (entry.state == State.DUE) {
+          entry.confirmed = false;
+        } else if (entry.state != State.CLOSING) {
+          open.add(inode);
+        }
+      });
       return open;
     } finally {
       lock.unlock();

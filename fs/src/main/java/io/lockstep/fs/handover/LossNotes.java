@@ -22,14 +22,13 @@ final class LossNotes implements LostWrites.Listener {
   List<LossRecord> noted() {
     return log.entries(KeptEntry.BodyCase.LOSS).stream()
         .map(KeptEntry::getLoss)
-        .map(
-            kept ->
-                new LossRecord(
-                    kept.getFirst(),
-                    kept.getLast(),
-                    ErrorCode.IO_ERROR,
-                    kept.getSize(),
-                    kept.getLocksOut()))
+        .map(kept ->
+            new LossRecord(
+                kept.getFirst(),
+                kept.getLast(),
+                ErrorCode.IO_ERROR,
+                kept.getSize(),
+                kept.getLocksOut()))
         .toList();
   }
 

@@ -108,13 +108,12 @@ final class Once {
     }
     long request = slot.request.unique();
     file.descriptor()
-        .onAppend(
-            offset -> {
-              // An append that has timed out may begin when the slot holds another request.
-              if (slot.request.unique() == request) {
-                slot.appendEnd.set(offset + length);
-              }
-            });
+        .onAppend(offset -> {
+          // An append that has timed out may begin when the slot holds another request.
+          if (slot.request.unique() == request) {
+            slot.appendEnd.set(offset + length);
+          }
+        });
     return false;
   }
 }

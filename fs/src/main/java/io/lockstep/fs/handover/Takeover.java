@@ -208,9 +208,8 @@ final class Takeover {
   /** Several writes to the pages of one file wait only if they come from a mapping. */
   private boolean isWorthWaiting(Set<Long> undropped, long waitedNs) {
     return undropped.stream()
-        .anyMatch(
-            inode ->
-                waitedNs < (ranges(inode, KernelRequest.WRITE).size() > 1 ? MAPPED_NS : DROP_NS));
+        .anyMatch(inode ->
+            waitedNs < (ranges(inode, KernelRequest.WRITE).size() > 1 ? MAPPED_NS : DROP_NS));
   }
 
   private void receiveQueued() throws IOException {

@@ -175,11 +175,10 @@ final class SizeNotices {
         && !vfs.files().isOpenToWrite(file.inode())) {
       try (Truncations.Notice notice = truncations.beginNotice(node)) {
         long now = file.content().knownSize();
-        notice.unlessOutdated(
-            () -> {
-              raise(node, now);
-              sizes.told(node, now);
-            });
+        notice.unlessOutdated(() -> {
+          raise(node, now);
+          sizes.told(node, now);
+        });
       }
     }
     sizes.read(node, bytes, endOfFile);

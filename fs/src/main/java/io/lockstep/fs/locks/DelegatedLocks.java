@@ -146,12 +146,11 @@ final class DelegatedLocks {
     long inode = operation.spec.inode();
     Set<Whose> owners = held.fcntlOwners(inode);
     if (use(inode).asking == operation.id && hasRoom(owners)) {
-      shortcuts.tryHold(
-          () -> {
-            delegations.put(inode, new Delegation(operation.id, at, owners));
-            publish();
-            return true;
-          });
+      shortcuts.tryHold(() -> {
+        delegations.put(inode, new Delegation(operation.id, at, owners));
+        publish();
+        return true;
+      });
     }
   }
 

@@ -132,11 +132,10 @@ public final class FileLocks implements SessionEvents {
    */
   public CompletableFuture<Void> inherit(List<KeptLocks> inherited, Consumer<KeptLocks> journal) {
     allow(Shortcuts.NONE);
-    agent.deliver(
-        () -> {
-          held.inherit(inherited, userOf, journal, agent);
-          session.onTakenOver();
-        });
+    agent.deliver(() -> {
+      held.inherit(inherited, userOf, journal, agent);
+      session.onTakenOver();
+    });
     return session.reported();
   }
 
@@ -191,28 +190,27 @@ public final class FileLocks implements SessionEvents {
    * alone: its flock, and its fcntl locks of open file descriptions, which no process owns.
    */
   public void close(long handle, Consumer<ErrorCode> done) {
-    agent.deliver(
-        () -> {
-          List<Whose> orphans = held.close(handle);
-          int[] left = {orphans.size()};
-          for (Whose key : orphans) {
-            Runnable released = abandoned.holdBackLocks(key);
-            drop(
-                key.inode(),
-                key.flock(),
-                key.owner(),
-                code -> {
-                  released.run();
-                  left[0]--;
-                  if (left[0] == 0) {
-                    done.accept(code);
-                  }
-                });
-          }
-          if (orphans.isEmpty()) {
-            done.accept(ErrorCode.OK);
-          }
-        });
+    agent.deliver(() -> {
+      List<Whose> orphans = held.close(handle);
+      int[] left = {orphans.size()};
+      for (Whose key : orphans) {
+        Runnable released = abandoned.holdBackLocks(key);
+        drop(
+            key.inode(),
+            key.flock(),
+            key.owner(),
+            code -> {
+              released.run();
+              left[0]--;
+              if (left[0] == 0) {
+                done.accept(code);
+              }
+            });
+      }
+      if (orphans.isEmpty()) {
+        done.accept(ErrorCode.OK);
+      }
+    });
   }
 
   /**
@@ -223,15 +221,14 @@ public final class FileLocks implements SessionEvents {
    * @param done called once, on any thread, when lockd knows
    */
   public void descriptorClosed(long handle, Consumer<ErrorCode> done) {
-    agent.deliver(
-        () -> {
-          List<Whose> owners = held.lockedThrough(handle);
-          if (owners.isEmpty()) {
-            done.accept(ErrorCode.OK);
-          } else {
-            questions.descriptorClosed(owners, done);
-          }
-        });
+    agent.deliver(() -> {
+      List<Whose> owners = held.lockedThrough(handle);
+      if (owners.isEmpty()) {
+        done.accept(ErrorCode.OK);
+      } else {
+        questions.descriptorClosed(owners, done);
+      }
+    });
   }
 
   /** False if no lock was asked for through this open file. */
@@ -250,17 +247,16 @@ public final class FileLocks implements SessionEvents {
    * for lockd, because giving up costs the owner its locks.
    */
   public void interrupt(LockOperation operation) {
-    agent.deliver(
-        () -> {
-          if (operation.id == 0) {
-            operation.interrupted = true;
-          } else if (operation.isLock() && !operation.isDone()) {
-            if (!session.hasTenure()) {
-              operation.deadlineNs = Math.min(operation.deadlineNs, nowNs() + times.operationNs());
-            }
-            requests.cancel(operation);
-          }
-        });
+    agent.deliver(() -> {
+      if (operation.id == 0) {
+        operation.interrupted = true;
+      } else if (operation.isLock() && !operation.isDone()) {
+        if (!session.hasTenure()) {
+          operation.deadlineNs = Math.min(operation.deadlineNs, nowNs() + times.operationNs());
+        }
+        requests.cancel(operation);
+      }
+    });
   }
 
   /**
@@ -302,16 +298,15 @@ public final class FileLocks implements SessionEvents {
 
   /** Counts held locks and open operations, for diagnosis. {@code then} runs on the agent. */
   public void counters(Consumer<Map<String, Long>> then) {
-    agent.deliver(
-        () ->
-            then.accept(
-                Map.of(
-                    "file_locks_held",
-                    (long) held.size(),
-                    "file_lock_operations_delegated",
-                    delegated.executed(),
-                    "file_lock_operations",
-                    (long) requests.size())));
+    agent.deliver(() ->
+        then.accept(
+            Map.of(
+                "file_locks_held",
+                (long) held.size(),
+                "file_lock_operations_delegated",
+                delegated.executed(),
+                "file_lock_operations",
+                (long) requests.size())));
   }
 
   // ---- an operation
@@ -442,15 +437,14 @@ public final class FileLocks implements SessionEvents {
 
   @Override
   public void onPush(Push push) {
-    agent.deliver(
-        () -> {
-          switch (push.getBodyCase()) {
-            case LOCK_SETTLED -> onSettled(push.getLockSettled());
-            case RECALL_LOCKS -> delegated.onRecall(push.getRecallLocks());
-            case LOCKS_LOST -> onLocksLost(push.getLocksLost());
-            default -> {}
-          }
-        });
+    agent.deliver(() -> {
+      switch (push.getBodyCase()) {
+        case LOCK_SETTLED -> onSettled(push.getLockSettled());
+        case RECALL_LOCKS -> delegated.onRecall(push.getRecallLocks());
+        case LOCKS_LOST -> onLocksLost(push.getLocksLost());
+        default -> {}
+      }
+    });
   }
 
   private void onSettled(LockSettled settled) {

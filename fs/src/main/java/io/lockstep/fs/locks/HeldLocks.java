@@ -101,12 +101,11 @@ final class HeldLocks {
   List<Whose> close(long handle) {
     List<Whose> orphans = new ArrayList<>();
     ownersOn(usedHandles.remove(handle))
-        .forEach(
-            (key, mine) -> {
-              if (mine.removeHandle(handle)) {
-                orphans.add(key);
-              }
-            });
+        .forEach((key, mine) -> {
+          if (mine.removeHandle(handle)) {
+            orphans.add(key);
+          }
+        });
     return orphans;
   }
 
@@ -273,14 +272,13 @@ final class HeldLocks {
     return Stream.ofNullable(owned.get(spec.key()))
         .flatMap(locks -> locks.pieces().stream())
         .filter(piece -> piece.start() < spec.end() && spec.start() < piece.end())
-        .map(
-            piece ->
-                FileLockRow.newBuilder()
-                    .setStart(piece.start())
-                    .setEnd(piece.end())
-                    .setWrite(piece.write())
-                    .setPid(piece.pid())
-                    .build())
+        .map(piece ->
+            FileLockRow.newBuilder()
+                .setStart(piece.start())
+                .setEnd(piece.end())
+                .setWrite(piece.write())
+                .setPid(piece.pid())
+                .build())
         .findFirst()
         .orElse(null);
   }

@@ -94,12 +94,11 @@ final class LockReclaim {
         times.memberCallNs(),
         (reply, payload) -> {
           payload.release();
-          agent.deliver(
-              () -> {
-                if (asked == number) {
-                  onAnswer(all, from, to, reply);
-                }
-              });
+          agent.deliver(() -> {
+            if (asked == number) {
+              onAnswer(all, from, to, reply);
+            }
+          });
         });
   }
 

@@ -175,12 +175,11 @@ final class LockRequests {
         times.memberCallNs(),
         (reply, payload) -> {
           payload.release();
-          agent.deliver(
-              () -> {
-                if (!operation.isDone() && operation.attempt == attempt) {
-                  onAnswer.accept(operation, reply);
-                }
-              });
+          agent.deliver(() -> {
+            if (!operation.isDone() && operation.attempt == attempt) {
+              onAnswer.accept(operation, reply);
+            }
+          });
         });
   }
 

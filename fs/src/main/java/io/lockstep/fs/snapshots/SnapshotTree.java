@@ -366,14 +366,13 @@ public final class SnapshotTree {
     all.stream()
         .filter(snapshot -> snapshot.getSlot() > cursor)
         .sorted(Comparator.comparingInt(SnapshotRow::getSlot))
-        .forEach(
-            snapshot ->
-                page.addEntries(
-                    DirectoryEntry.newBuilder()
-                        .setName(snapshot.getNameBytes())
-                        .setInode(number(snapshot.getSlot(), root))
-                        .setType(FileType.DIRECTORY)
-                        .setCursor(snapshot.getSlot())));
+        .forEach(snapshot ->
+            page.addEntries(
+                DirectoryEntry.newBuilder()
+                    .setName(snapshot.getNameBytes())
+                    .setInode(number(snapshot.getSlot(), root))
+                    .setType(FileType.DIRECTORY)
+                    .setCursor(snapshot.getSlot())));
     if (showsPairs && !all.isEmpty() && cursor < SLOT_MASK) {
       page.addEntriesBuilder()
           .setName(LATEST)

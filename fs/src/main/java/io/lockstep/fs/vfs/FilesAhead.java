@@ -55,9 +55,8 @@ final class FilesAhead {
     }
     window.onFetched(List.copyOf(guesses.keySet()));
     OpenAhead.Builder open = OpenAhead.newBuilder();
-    guesses.forEach(
-        (file, proposal) ->
-            open.addFiles(OpenAhead.Item.newBuilder().setInode(file).setLease(proposal.lease())));
+    guesses.forEach((file, proposal) ->
+        open.addFiles(OpenAhead.Item.newBuilder().setInode(file).setLease(proposal.lease())));
     Map<Long, LeaseGrant> grants = Map.of();
     try {
       grants =
@@ -130,22 +129,20 @@ final class FilesAhead {
   /** Ends each guess: reads and closes the file if it was leased. */
   private void read(Map<Long, LeaseProposal> guesses, Map<Long, LeaseGrant> grants) {
     Map<Long, FileContent> opened = new LinkedHashMap<>();
-    guesses.forEach(
-        (inode, proposal) -> {
-          LeaseGrant grant = grants.get(inode);
-          if (grant == null) {
-            contents.withdraw(proposal);
-            openInodes.abandon(inode, true);
-          } else {
-            opened.put(inode, contents.open(grant.getAttributes(), proposal, grant));
-            openInodes.registered(inode);
-          }
-        });
+    guesses.forEach((inode, proposal) -> {
+      LeaseGrant grant = grants.get(inode);
+      if (grant == null) {
+        contents.withdraw(proposal);
+        openInodes.abandon(inode, true);
+      } else {
+        opened.put(inode, contents.open(grant.getAttributes(), proposal, grant));
+        openInodes.registered(inode);
+      }
+    });
     contents.fetch(List.copyOf(opened.keySet()));
-    opened.forEach(
-        (inode, content) -> {
-          content.close(content.newDescriptor(false));
-          content.atLeaseEnd(() -> openInodes.leave(inode));
-        });
+    opened.forEach((inode, content) -> {
+      content.close(content.newDescriptor(false));
+      content.atLeaseEnd(() -> openInodes.leave(inode));
+    });
   }
 }

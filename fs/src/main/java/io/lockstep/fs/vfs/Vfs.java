@@ -271,15 +271,12 @@ public final class Vfs implements AutoCloseable {
         StatFilesystem.newBuilder().setVolume(options.volume()).setCaller(caller).setInode(inode);
     StatFilesystemReply[] own = {null};
     StatFilesystemReply volume =
-        space.ask(
-            () -> {
-              StatFilesystemReply all =
-                  master
-                      .ask(Request.newBuilder().setStatFilesystem(stat).build())
-                      .getStatFilesystem();
-              own[0] = all.hasForCaller() ? all.getForCaller() : null;
-              return all.toBuilder().clearForCaller().build();
-            });
+        space.ask(() -> {
+          StatFilesystemReply all =
+              master.ask(Request.newBuilder().setStatFilesystem(stat).build()).getStatFilesystem();
+          own[0] = all.hasForCaller() ? all.getForCaller() : null;
+          return all.toBuilder().clearForCaller().build();
+        });
     return own[0] == null ? volume : own[0];
   }
 

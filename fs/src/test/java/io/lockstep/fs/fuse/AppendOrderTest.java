@@ -16,13 +16,12 @@ class AppendOrderTest {
 
   @Test
   void pieceWaitsForAnEarlierOneThatIsAnnouncedLate() {
-    order.add(
-        () -> {
-          if (looks.incrementAndGet() == 3) {
-            order.announceAppend(FILE, 2);
-          }
-          return true;
-        });
+    order.add(() -> {
+      if (looks.incrementAndGet() == 3) {
+        order.announceAppend(FILE, 2);
+      }
+      return true;
+    });
     CompletableFuture<Void> second = order.turn(order.announceAppend(FILE, 4));
     assertThat(second).isNotDone();
     order.end(new Append(FILE, 2));

@@ -32,22 +32,19 @@ class StandbyTest {
     send(CALLER, false, 100);
     Semaphore arrived = new Semaphore(0);
     server =
-        new Thread(
-            () ->
-                standby.receive(
-                    () -> {
-                      arrived.release();
-                      return request.join();
-                    }));
+        new Thread(() ->
+            standby.receive(() -> {
+              arrived.release();
+              return request.join();
+            }));
     server.start();
     await(arrived, 1);
     for (int i = 0; i < 2; i++) {
       Thread other =
-          new Thread(
-              () -> {
-                standby.awaitNeed();
-                returned.release();
-              });
+          new Thread(() -> {
+            standby.awaitNeed();
+            returned.release();
+          });
       other.start();
       Await.until(
           "the thread waits",
@@ -129,13 +126,12 @@ class StandbyTest {
       paused.receive(() -> 1);
       paused.onRequest(CALLER, false);
     }
-    paused.receive(
-        () -> {
-          long beforeNs = nowNs.get();
-          paused.awaitNeed();
-          assertThat(nowNs).as("the clock, which a watch would read").hasValue(beforeNs);
-          return 1;
-        });
+    paused.receive(() -> {
+      long beforeNs = nowNs.get();
+      paused.awaitNeed();
+      assertThat(nowNs).as("the clock, which a watch would read").hasValue(beforeNs);
+      return 1;
+    });
   }
 
   @Test

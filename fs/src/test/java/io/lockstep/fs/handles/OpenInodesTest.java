@@ -48,14 +48,13 @@ class OpenInodesTest {
     Outcome late = catchThrowableOfType(Outcome.class, () -> inodes.enter(INODE, in(20)));
     assertThat(late.code()).isEqualTo(ErrorCode.TIMED_OUT);
     CompletableFuture<Boolean> waiter =
-        CompletableFuture.supplyAsync(
-            () -> {
-              try {
-                return inodes.enter(INODE, in(Await.DEADLINE.toMillis()));
-              } catch (Outcome e) {
-                throw new IllegalStateException(e);
-              }
-            });
+        CompletableFuture.supplyAsync(() -> {
+          try {
+            return inodes.enter(INODE, in(Await.DEADLINE.toMillis()));
+          } catch (Outcome e) {
+            throw new IllegalStateException(e);
+          }
+        });
     inodes.closed(due);
     assertThat(Await.result(waiter)).isTrue();
   }

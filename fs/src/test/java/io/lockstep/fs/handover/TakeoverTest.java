@@ -89,11 +89,10 @@ class TakeoverTest {
     try {
       memory.server().set(predecessor.pid());
       FutureTask<Void> turn =
-          new FutureTask<>(
-              () -> {
-                Takeover.awaitTurn(memory);
-                return null;
-              });
+          new FutureTask<>(() -> {
+            Takeover.awaitTurn(memory);
+            return null;
+          });
       new Thread(turn).start();
       Await.until("the successor asks", () -> turn.isDone() || memory.successor().get() != 0);
       // The predecessor refuses, as one does whose requests do not end.

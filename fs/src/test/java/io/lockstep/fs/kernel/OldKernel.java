@@ -168,9 +168,8 @@ final class OldKernel implements KernelCache.Invalidation, AutoCloseable {
       ByteBuffer bytes = ByteBuffer.wrap(copy, 0, (int) Math.min(size, PAGE));
       copy = null;
       Write write = new Write(0, node, plain, new Range(0, bytes.limit()), Route.MAPPING, false);
-      run(
-          () ->
-              caches.write(write, null, () -> vfs.files().write(plain, 0, bytes, false), () -> {}));
+      run(() ->
+          caches.write(write, null, () -> vfs.files().write(plain, 0, bytes, false), () -> {}));
     }
   }
 

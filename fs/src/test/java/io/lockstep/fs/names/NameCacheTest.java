@@ -183,13 +183,12 @@ class NameCacheTest {
   @Test
   void mutantThatKeepsAListingAfterAChangeIsCaught() {
     Patch mutant = Patch.of(MutationResults.class, "known.listing = null;", "");
-    mutant.run(
-        () -> {
-          NameCacheTest test = new NameCacheTest();
-          assertThat(test.listingAfterACreate().getEntriesCount())
-              .as("the new file is missing")
-              .isOne();
-        });
+    mutant.run(() -> {
+      NameCacheTest test = new NameCacheTest();
+      assertThat(test.listingAfterACreate().getEntriesCount())
+          .as("the new file is missing")
+          .isOne();
+    });
   }
 
   private ReadDirectoryReply listingAfterACreate() {
@@ -282,11 +281,10 @@ class NameCacheTest {
     Patch mutant =
         Patch.of(
             MutationResults.class, "if (directory != null) { directory.ownListing = null; }", "");
-    mutant.run(
-        () -> {
-          NameCacheTest test = new NameCacheTest();
-          assertThat(test.ownListingAfterARename().getEntries(0).getName()).isEqualTo(X);
-        });
+    mutant.run(() -> {
+      NameCacheTest test = new NameCacheTest();
+      assertThat(test.ownListingAfterARename().getEntries(0).getName()).isEqualTo(X);
+    });
   }
 
   @Test
@@ -437,12 +435,11 @@ class NameCacheTest {
   @Test
   void mutantThatBelievesAnAnswerAfterANoticeIsCaught() {
     Patch mutant = Patch.of(LookupResults.class, "if (changes.isAnyAsked())", "if (false)");
-    mutant.run(
-        () -> {
-          NameCacheTest test = new NameCacheTest();
-          test.listAcrossANotice();
-          assertThat(test.cache.attributes(FILE)).isNotNull();
-        });
+    mutant.run(() -> {
+      NameCacheTest test = new NameCacheTest();
+      test.listAcrossANotice();
+      assertThat(test.cache.attributes(FILE)).isNotNull();
+    });
   }
 
   private void listAcrossANotice() {

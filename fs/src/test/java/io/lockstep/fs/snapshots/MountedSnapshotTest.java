@@ -119,12 +119,11 @@ class MountedSnapshotTest {
   void bytesFromAnOldEpochAreNotKeptAhead() throws Outcome {
     readAheadAtAnOldEpoch();
     Patch.of("io.lockstep.fs.snapshots.SnapshotTree", "!wasCurrent.test(now.getEpoch())", "false")
-        .assertCaughtBy(
-            () -> {
-              MountedSnapshotTest test = new MountedSnapshotTest();
-              test.fill();
-              test.readAheadAtAnOldEpoch();
-            });
+        .assertCaughtBy(() -> {
+          MountedSnapshotTest test = new MountedSnapshotTest();
+          test.fill();
+          test.readAheadAtAnOldEpoch();
+        });
   }
 
   private void readAheadAtAnOldEpoch() throws Outcome {

@@ -16,11 +16,10 @@ class ShownInodesTest {
   void numbersStayExactAndDistinctAfterRestores() {
     List<Long> inodes =
         Stream.of(1L, 2L, (1L << 24) + 1, (1L << 37) + 1, (1L << 45) + 1, (1L << 48) - 1)
-            .flatMap(
-                inode ->
-                    Stream.concat(
-                        Stream.of(inode),
-                        Stream.of(0, 1, 32_766).map(slot -> SnapshotTree.number(slot, inode))))
+            .flatMap(inode ->
+                Stream.concat(
+                    Stream.of(inode),
+                    Stream.of(0, 1, 32_766).map(slot -> SnapshotTree.number(slot, inode))))
             .toList();
     List<Long> numbers = inodes.stream().map(shown::of).toList();
     assertThat(numbers).doesNotHaveDuplicates().allMatch(number -> number > 0 && number < 1L << 53);

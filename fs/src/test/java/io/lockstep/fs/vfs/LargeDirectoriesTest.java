@@ -194,13 +194,12 @@ class LargeDirectoriesTest {
   void mutantThatTrustsAListingAfterEvictionsIsCaught() {
     Patch mutant =
         Patch.of("io.lockstep.fs.names.CachedEntries", "evictedNames == evictedBefore", "true");
-    mutant.run(
-        () -> {
-          LargeDirectoriesTest test = new LargeDirectoriesTest();
-          test.start(TOO_MANY);
-          test.list();
-          assertThat(test.exists(LARGE, 0)).isFalse();
-        });
+    mutant.run(() -> {
+      LargeDirectoriesTest test = new LargeDirectoriesTest();
+      test.start(TOO_MANY);
+      test.list();
+      assertThat(test.exists(LARGE, 0)).isFalse();
+    });
   }
 
   @Test

@@ -173,23 +173,21 @@ class LentAttributesTest {
             "io.lockstep.fs.names.NameCache",
             "outdated = lent.outdated();",
             "outdated = lent.outdated(); lent.onDropped(outdated);");
-    mutant.run(
-        () -> {
-          LentAttributesTest test = new LentAttributesTest();
-          assertThat(test.toldWhenARecallOvertakes()).containsExactly(10L, RELEASE, 20L);
-        });
+    mutant.run(() -> {
+      LentAttributesTest test = new LentAttributesTest();
+      assertThat(test.toldWhenARecallOvertakes()).containsExactly(10L, RELEASE, 20L);
+    });
   }
 
   private List<Object> toldWhenARecallOvertakes() {
     lendBoth(new NameCache(1 << 20));
     AtomicBoolean overtaken = new AtomicBoolean();
-    names.onOutdated(
-        inode -> {
-          if (!overtaken.getAndSet(true)) {
-            recall();
-          }
-          told.add(inode);
-        });
+    names.onOutdated(inode -> {
+      if (!overtaken.getAndSet(true)) {
+        recall();
+      }
+      told.add(inode);
+    });
     names.touched(FILE.getInode());
     return told;
   }

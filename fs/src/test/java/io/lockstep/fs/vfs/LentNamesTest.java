@@ -220,13 +220,12 @@ class LentNamesTest {
   @Test
   void mutantThatDoesNotWaitIsCaught() {
     Patch mutant = Patch.of(KernelLoans.class, "while (!isCached(name)", "while (false");
-    mutant.run(
-        () -> {
-          LentNamesTest test = new LentNamesTest();
-          test.lend();
-          test.removeElsewhere();
-          assertThat(test.walk(THREAD, PARENT)).isTrue();
-        });
+    mutant.run(() -> {
+      LentNamesTest test = new LentNamesTest();
+      test.lend();
+      test.removeElsewhere();
+      assertThat(test.walk(THREAD, PARENT)).isTrue();
+    });
   }
 
   @Test

@@ -82,15 +82,14 @@ class SlowOperationsTest {
     for (String piece :
         List.of("waiting.contains(operation.thread())", "!agentRuns.getAndSet(false)")) {
       Patch.of(SlowOperations.class, piece, "false")
-          .assertCaughtBy(
-              () -> {
-                SlowOperationsTest test = new SlowOperationsTest();
-                try {
-                  test.waitForTheClusterIsNoHangWhileTheAgentRuns();
-                } finally {
-                  test.close();
-                }
-              });
+          .assertCaughtBy(() -> {
+            SlowOperationsTest test = new SlowOperationsTest();
+            try {
+              test.waitForTheClusterIsNoHangWhileTheAgentRuns();
+            } finally {
+              test.close();
+            }
+          });
     }
   }
 
@@ -120,19 +119,18 @@ class SlowOperationsTest {
   }
 
   private static Thread taker(ReentrantLock mine, ReentrantLock other, CountDownLatch both) {
-    return new Thread(
-        () -> {
-          mine.lock();
-          try {
-            both.countDown();
-            both.await();
-            other.lockInterruptibly();
-            other.unlock();
-          } catch (InterruptedException e) {
-            // The test ends the deadlock.
-          } finally {
-            mine.unlock();
-          }
-        });
+    return new Thread(() -> {
+      mine.lock();
+      try {
+        both.countDown();
+        both.await();
+        other.lockInterruptibly();
+        other.unlock();
+      } catch (InterruptedException e) {
+        // The test ends the deadlock.
+      } finally {
+        mine.unlock();
+      }
+    });
   }
 }

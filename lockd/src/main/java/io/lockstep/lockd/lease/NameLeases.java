@@ -265,12 +265,11 @@ public final class NameLeases {
   private void recallOthers(long directory, long session, long nowNs) {
     holders
         .of(directory)
-        .forEach(
-            (holder, held) -> {
-              if (holder != session) {
-                maybeRecall(holder, directory, held, nowNs);
-              }
-            });
+        .forEach((holder, held) -> {
+          if (holder != session) {
+            maybeRecall(holder, directory, held, nowNs);
+          }
+        });
     if (!holders.of(directory).isEmpty()) {
       cool(directory, nowNs);
     }
@@ -285,18 +284,17 @@ public final class NameLeases {
 
   private void noticeOthers(long directory, Change change, long nowNs) {
     others(change, directory)
-        .forEach(
-            (holder, held) -> {
-              if (held.whole) {
-                maybeRecall(holder, directory, held, nowNs);
-                return;
-              }
-              held.addNotice(change.request, change.entries);
-              if (held.repeat == null) {
-                beginRepeats(held, nowNs);
-              }
-              effects.add(notice(holder, directory, held, change.request));
-            });
+        .forEach((holder, held) -> {
+          if (held.whole) {
+            maybeRecall(holder, directory, held, nowNs);
+            return;
+          }
+          held.addNotice(change.request, change.entries);
+          if (held.repeat == null) {
+            beginRepeats(held, nowNs);
+          }
+          effects.add(notice(holder, directory, held, change.request));
+        });
   }
 
   private Map<Long, NameLease> others(Change change, long directory) {
@@ -309,13 +307,12 @@ public final class NameLeases {
   private void giveUp(Change change, long nowNs) {
     for (long directory : change.directories) {
       others(change, directory)
-          .forEach(
-              (holder, held) -> {
-                held.tryRemoveNotice(change.request);
-                if (!held.whole) {
-                  beginRecall(holder, directory, held, nowNs);
-                }
-              });
+          .forEach((holder, held) -> {
+            held.tryRemoveNotice(change.request);
+            if (!held.whole) {
+              beginRecall(holder, directory, held, nowNs);
+            }
+          });
     }
   }
 
@@ -445,19 +442,18 @@ public final class NameLeases {
   private void recallAgain(long directory, long nowNs) {
     holders
         .of(directory)
-        .forEach(
-            (holder, held) -> {
-              if (held.repeat != null && held.repeat.tryRepeat(nowNs)) {
-                // A slow holder gets one message again, however many it has yet to answer.
-                held.whole |= held.notices().size() > 1;
-                recall(holder, directory, held);
-                if (nowNs - held.recalledNs >= limits.recallLimitNs()) {
-                  effects.add(
-                      new LeaseEffect.AskEndSession(
-                          holder, "directory " + directory + " was recalled in vain"));
-                }
-              }
-            });
+        .forEach((holder, held) -> {
+          if (held.repeat != null && held.repeat.tryRepeat(nowNs)) {
+            // A slow holder gets one message again, however many it has yet to answer.
+            held.whole |= held.notices().size() > 1;
+            recall(holder, directory, held);
+            if (nowNs - held.recalledNs >= limits.recallLimitNs()) {
+              effects.add(
+                  new LeaseEffect.AskEndSession(
+                      holder, "directory " + directory + " was recalled in vain"));
+            }
+          }
+        });
   }
 
   private boolean isClearing(long directory) {
@@ -510,20 +506,18 @@ public final class NameLeases {
   public List<LeaseEffect> onClear(long session, long ageNs, List<Row> cleared, long nowNs) {
     holders
         .directories()
-        .forEach(
-            directory ->
-                holders
-                    .of(directory)
-                    .forEach(
-                        (holder, held) -> {
-                          boolean meant = session == 0 || holder == session;
-                          if (meant && nowNs - held.grantedNs >= ageNs) {
-                            cleared.add(row(directory, holder, held, nowNs));
-                            held.cleared = true;
-                            clearing.add(directory);
-                            beginRecall(holder, directory, held, nowNs);
-                          }
-                        }));
+        .forEach(directory ->
+            holders
+                .of(directory)
+                .forEach((holder, held) -> {
+                  boolean meant = session == 0 || holder == session;
+                  if (meant && nowNs - held.grantedNs >= ageNs) {
+                    cleared.add(row(directory, holder, held, nowNs));
+                    held.cleared = true;
+                    clearing.add(directory);
+                    beginRecall(holder, directory, held, nowNs);
+                  }
+                }));
     return take();
   }
 

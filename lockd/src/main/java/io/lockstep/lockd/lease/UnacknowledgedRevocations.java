@@ -50,17 +50,16 @@ final class UnacknowledgedRevocations {
   }
 
   void onTick(long nowNs) {
-    bySession.forEach(
-        (session, clear) -> {
-          if (!clear.repeat.tryRepeat(nowNs)) {
-            return;
-          }
-          book.emit(new LeaseEffect.TellCleared(session, inode, clear.lease));
-          if (nowNs - clear.sinceNs >= book.limits.recallLimitNs()) {
-            book.emit(
-                new LeaseEffect.AskEndSession(
-                    session, "it does not hear that lease " + clear.lease + " was cleared"));
-          }
-        });
+    bySession.forEach((session, clear) -> {
+      if (!clear.repeat.tryRepeat(nowNs)) {
+        return;
+      }
+      book.emit(new LeaseEffect.TellCleared(session, inode, clear.lease));
+      if (nowNs - clear.sinceNs >= book.limits.recallLimitNs()) {
+        book.emit(
+            new LeaseEffect.AskEndSession(
+                session, "it does not hear that lease " + clear.lease + " was cleared"));
+      }
+    });
   }
 }

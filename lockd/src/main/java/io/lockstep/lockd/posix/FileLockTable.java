@@ -620,19 +620,17 @@ public final class FileLockTable {
   /** A delegation is shown as an exclusive lock on the whole file. */
   public List<Row> rows(int max, long nowNs) {
     List<Row> rows = new ArrayList<>();
-    places.forEach(
-        (place, there) -> {
-          if (rows.size() < max && delegations.at(place) == null) {
-            there
-                .held()
-                .forEach(
-                    (holder, ranges) ->
-                        ranges.pieces().stream()
-                            .limit(max - rows.size())
-                            .forEach(piece -> rows.add(row(place, holder, piece))));
-            there.queue().forEach(wait -> rows.add(row(wait, nowNs)));
-          }
-        });
+    places.forEach((place, there) -> {
+      if (rows.size() < max && delegations.at(place) == null) {
+        there
+            .held()
+            .forEach((holder, ranges) ->
+                ranges.pieces().stream()
+                    .limit(max - rows.size())
+                    .forEach(piece -> rows.add(row(place, holder, piece))));
+        there.queue().forEach(wait -> rows.add(row(wait, nowNs)));
+      }
+    });
     for (Delegation it : delegations.all()) {
       Piece all = new Piece(0, Long.MAX_VALUE, true, it.request.pid());
       rows.add(row(it.request.place(), it.request.holder(), all));

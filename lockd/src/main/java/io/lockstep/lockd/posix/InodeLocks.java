@@ -88,16 +88,15 @@ final class InodeLocks {
   /** All holders whose locks conflict with the request. */
   List<Holder> blockers(LockRequest request) {
     List<Holder> blockers = new ArrayList<>();
-    held.forEach(
-        (holder, ranges) -> {
-          boolean blocks =
-              !holder.equals(request.holder())
-                  && ranges.overlapping(request.start(), request.end()).stream()
-                      .anyMatch(piece -> piece.write() || request.writes());
-          if (blocks) {
-            blockers.add(holder);
-          }
-        });
+    held.forEach((holder, ranges) -> {
+      boolean blocks =
+          !holder.equals(request.holder())
+              && ranges.overlapping(request.start(), request.end()).stream()
+                  .anyMatch(piece -> piece.write() || request.writes());
+      if (blocks) {
+        blockers.add(holder);
+      }
+    });
     return blockers;
   }
 

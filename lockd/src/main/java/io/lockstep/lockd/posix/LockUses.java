@@ -94,17 +94,15 @@ final class LockUses {
     long from = since.getAsLong();
     Map<Place, List<Use>> foreign = new HashMap<>();
     locks.forEach(lock -> foreign.put(lock.place(), new ArrayList<>()));
-    uses.forEach(
-        (use, position) -> {
-          if (position >= from && foreign.containsKey(use.place) && !own.contains(use.session)) {
-            foreign.get(use.place).add(use);
-          }
-        });
+    uses.forEach((use, position) -> {
+      if (position >= from && foreign.containsKey(use.place) && !own.contains(use.session)) {
+        foreign.get(use.place).add(use);
+      }
+    });
     return locks.stream()
-        .filter(
-            lock ->
-                from < completeFrom[groupOf(lock.place())]
-                    || foreign.get(lock.place()).stream().anyMatch(use -> use.conflictsWith(lock)))
+        .filter(lock ->
+            from < completeFrom[groupOf(lock.place())]
+                || foreign.get(lock.place()).stream().anyMatch(use -> use.conflictsWith(lock)))
         .toList();
   }
 }

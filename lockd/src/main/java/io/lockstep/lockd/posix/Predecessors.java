@@ -35,10 +35,9 @@ final class Predecessors {
   /** Whether the same owner in a predecessor holds the reported lock, or a stronger one. */
   boolean hold(InodeLocks there, LockRequest reported) {
     return bySuccessor.getOrDefault(reported.session(), Set.of()).stream()
-        .anyMatch(
-            session ->
-                there.covers(
-                    new LockRequest.Holder(session, reported.flock(), reported.owner()), reported));
+        .anyMatch(session ->
+            there.covers(
+                new LockRequest.Holder(session, reported.flock(), reported.owner()), reported));
   }
 
   /** Returns the predecessors of a session, and forgets them. */

@@ -438,14 +438,13 @@ final class LeaseEffects {
   private <T> Consumer<T> inTerm(Consumer<T> onAnswer, Runnable onMoved) {
     LeaseTable asking = table;
     return answer ->
-        enter(
-            () -> {
-              if (table == asking) {
-                onAnswer.accept(answer);
-              } else {
-                onMoved.run();
-              }
-            });
+        enter(() -> {
+          if (table == asking) {
+            onAnswer.accept(answer);
+          } else {
+            onMoved.run();
+          }
+        });
   }
 
   /** Runs a task on the agent. It is never dropped, even if the inbox is full. */

@@ -183,24 +183,22 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
 
   @Override
   public void onSessionEnded(long session, boolean clean) {
-    outbox.enter(
-        () -> {
-          if (leases.isServing()) {
-            fileLocks.onSessionEnded(session, nowNs());
-            endLeases(session, clean);
-          }
-        });
+    outbox.enter(() -> {
+      if (leases.isServing()) {
+        fileLocks.onSessionEnded(session, nowNs());
+        endLeases(session, clean);
+      }
+    });
   }
 
   @Override
   public void onSessionReplaced(long session, long successor) {
-    outbox.enter(
-        () -> {
-          if (leases.isServing()) {
-            fileLocks.onSessionReplaced(session, successor, nowNs());
-            endLeases(session, false);
-          }
-        });
+    outbox.enter(() -> {
+      if (leases.isServing()) {
+        fileLocks.onSessionReplaced(session, successor, nowNs());
+        endLeases(session, false);
+      }
+    });
   }
 
   private void endLeases(long session, boolean clean) {
@@ -360,14 +358,13 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
   /** Runs a task on the agent. {@code refused} gets a code if there is no term, or no room. */
   private void inTerm(Runnable task, Consumer<ErrorCode> refused) {
     boolean taken =
-        agent.execute(
-            () -> {
-              if (leases.isServing()) {
-                task.run();
-              } else {
-                refused.accept(absence);
-              }
-            });
+        agent.execute(() -> {
+          if (leases.isServing()) {
+            task.run();
+          } else {
+            refused.accept(absence);
+          }
+        });
     if (!taken) {
       refused.accept(ErrorCode.BUSY);
     }

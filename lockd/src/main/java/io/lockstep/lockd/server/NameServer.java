@@ -96,14 +96,13 @@ final class NameServer {
       step(state -> state.onRelease(request.getSession(), it.getDirectory(), it.getLease()));
     }
     for (RecallNames it : request.getReleaseNames().getKeptList()) {
-      step(
-          state ->
-              state.onKept(
-                  request.getSession(),
-                  it.getDirectory(),
-                  it.getLease(),
-                  it.getNotice(),
-                  clock.nowNs()));
+      step(state ->
+          state.onKept(
+              request.getSession(),
+              it.getDirectory(),
+              it.getLease(),
+              it.getNotice(),
+              clock.nowNs()));
     }
     responder.ok();
   }

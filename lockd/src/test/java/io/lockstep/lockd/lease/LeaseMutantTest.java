@@ -36,7 +36,8 @@ class LeaseMutantTest {
                   "if (held.session == waiter.session)",
                   """
                   if (waiter.mode != LeaseMode.EXCLUSIVE) return false;
-                  if (held.session == waiter.session)"""),
+                  if (held.session == waiter.session)\
+                  """),
               "snapshot: grants to a writer while frozen",
               Patch.of(
                   InodeLeases.class, "return book.cuts.isFrozen(writer.set);", "return false;"),
@@ -52,12 +53,11 @@ class LeaseMutantTest {
 
   @Test
   void everyMutantIsKilled() {
-    MUTANTS.forEach(
-        (name, mutant) -> {
-          String failure = mutant.call(LeaseMutantTest::firstFailure);
-          assertThat(failure).as(name).isNotEmpty();
-          System.out.println(name + ": killed by " + failure.lines().findFirst().orElseThrow());
-        });
+    MUTANTS.forEach((name, mutant) -> {
+      String failure = mutant.call(LeaseMutantTest::firstFailure);
+      assertThat(failure).as(name).isNotEmpty();
+      System.out.println(name + ": killed by " + failure.lines().findFirst().orElseThrow());
+    });
   }
 
   /** Empty if all seeds pass. */

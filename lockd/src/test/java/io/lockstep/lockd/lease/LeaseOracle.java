@@ -195,11 +195,10 @@ final class LeaseOracle {
     frozen = it.code().isOk();
     if (frozen) {
       require(serving && settling.keySet().stream().noneMatch(this::isStored), "%s too early", it);
-      granted.forEach(
-          (inode, holders) -> {
-            Held writer = exclusive(inode);
-            require(writer == null || writer.set == 0, "%s though %s is held", it, writer);
-          });
+      granted.forEach((inode, holders) -> {
+        Held writer = exclusive(inode);
+        require(writer == null || writer.set == 0, "%s though %s is held", it, writer);
+      });
     }
     saw("freeze " + it.code());
   }

@@ -411,13 +411,12 @@ class LeaseTableTest {
   void withoutThatRuleTheNextIsGrantedAtOnce() {
     Patch mutant =
         Patch.of(InodeLeases.class, "!untold.isEmpty() || isBlocked(waiter)", "isBlocked(waiter)");
-    mutant.run(
-        () -> {
-          LeaseTableTest test = new LeaseTableTest();
-          test.serve();
-          test.acquire(11, FILE, 1, LeaseMode.SHARED);
-          assertThat(test.grantsAfterClear()).containsExactly(12L);
-        });
+    mutant.run(() -> {
+      LeaseTableTest test = new LeaseTableTest();
+      test.serve();
+      test.acquire(11, FILE, 1, LeaseMode.SHARED);
+      assertThat(test.grantsAfterClear()).containsExactly(12L);
+    });
   }
 
   /**

@@ -93,11 +93,10 @@ final class LeaseWorld {
     }
 
     private void sendRelease(long inode, long lease, boolean clean) {
-      send(
-          () -> {
-            oracle.onEnded(session, inode, lease, clean);
-            run(table.onRelease(session, inode, lease, clean, nowNs));
-          });
+      send(() -> {
+        oracle.onEnded(session, inode, lease, clean);
+        run(table.onRelease(session, inode, lease, clean, nowNs));
+      });
     }
 
     void onGrant(LeaseEffect.Grant it) {
@@ -130,11 +129,10 @@ final class LeaseWorld {
       } else if (asked != null && asked.lease() == it.lease()) {
         recalled.add(it.inode());
       } else {
-        send(
-            () -> {
-              oracle.onEnded(session, it.inode(), it.lease(), false);
-              run(table.onRecallNotMine(session, it.inode(), it.lease(), nowNs));
-            });
+        send(() -> {
+          oracle.onEnded(session, it.inode(), it.lease(), false);
+          run(table.onRecallNotMine(session, it.inode(), it.lease(), nowNs));
+        });
       }
     }
 
@@ -147,11 +145,10 @@ final class LeaseWorld {
     }
 
     void onQuery(LeaseEffect.Query it) {
-      send(
-          () -> {
-            oracle.onAnswered(session, it.inode(), it.lease(), it.query());
-            run(table.onAnswerQuery(session, it.inode(), it.lease(), it.query(), nowNs));
-          });
+      send(() -> {
+        oracle.onAnswered(session, it.inode(), it.lease(), it.query());
+        run(table.onAnswerQuery(session, it.inode(), it.lease(), it.query(), nowNs));
+      });
     }
 
     /**
@@ -160,27 +157,25 @@ final class LeaseWorld {
      */
     void sendReclaim(boolean last) {
       List<ReclaimedLease> items = new ArrayList<>();
-      held.forEach(
-          (inode, it) -> {
-            if (last || random.nextBoolean()) {
-              items.add(new ReclaimedLease(inode, it.lease(), it.mode(), it.token(), it.set()));
-            }
-          });
-      send(
-          () -> {
-            List<LeaseEffect> effects = table.onReclaim(session, items, last, nowNs);
-            List<Long> refused = new ArrayList<>();
-            for (LeaseEffect effect : effects) {
-              if (effect instanceof LeaseEffect.AnswerReclaim answer) {
-                refused.addAll(answer.refused());
-              }
-            }
-            oracle.onReclaimed(session, items, last, refused);
-            run(effects);
-            if (clients.get(session) == this) {
-              refused.forEach(held::remove);
-            }
-          });
+      held.forEach((inode, it) -> {
+        if (last || random.nextBoolean()) {
+          items.add(new ReclaimedLease(inode, it.lease(), it.mode(), it.token(), it.set()));
+        }
+      });
+      send(() -> {
+        List<LeaseEffect> effects = table.onReclaim(session, items, last, nowNs);
+        List<Long> refused = new ArrayList<>();
+        for (LeaseEffect effect : effects) {
+          if (effect instanceof LeaseEffect.AnswerReclaim answer) {
+            refused.addAll(answer.refused());
+          }
+        }
+        oracle.onReclaimed(session, items, last, refused);
+        run(effects);
+        if (clients.get(session) == this) {
+          refused.forEach(held::remove);
+        }
+      });
     }
   }
 
@@ -296,13 +291,12 @@ final class LeaseWorld {
     ErrorCode code =
         fate == 0 ? ErrorCode.NO_SPACE : fate == 1 ? ErrorCode.DISCONNECTED : ErrorCode.OK;
     network.add(
-        new Certain(
-            () -> {
-              if (asked == table) {
-                oracle.onKept(it.inode(), it.token(), code.isOk());
-                run(table.onKept(it.inode(), it.token(), code, nowNs));
-              }
-            }));
+        new Certain(() -> {
+          if (asked == table) {
+            oracle.onKept(it.inode(), it.token(), code.isOk());
+            run(table.onKept(it.inode(), it.token(), code, nowNs));
+          }
+        }));
   }
 
   private void askAttributes() {
@@ -426,38 +420,35 @@ final class LeaseWorld {
   }
 
   private void toClient(long session, Consumer<Client> arrival) {
-    send(
-        () -> {
-          Client client = clients.get(session);
-          if (client != null && (calm || !client.cutOff)) {
-            arrival.accept(client);
-          }
-        });
+    send(() -> {
+      Client client = clients.get(session);
+      if (client != null && (calm || !client.cutOff)) {
+        arrival.accept(client);
+      }
+    });
   }
 
   private void answerSettle(LeaseEffect.AskSettle it) {
     LeaseTable asked = table;
     boolean done = calm || random.nextInt(3) != 0;
     network.add(
-        new Certain(
-            () -> {
-              if (asked == table) {
-                oracle.onSettled(it.inode(), it.token(), done);
-                run(table.onSettled(it.inode(), it.token(), done, nowNs));
-              }
-            }));
+        new Certain(() -> {
+          if (asked == table) {
+            oracle.onSettled(it.inode(), it.token(), done);
+            run(table.onSettled(it.inode(), it.token(), done, nowNs));
+          }
+        }));
   }
 
   private void answerSweep(LeaseEffect.AskSettleOrphans it) {
     boolean done = calm || random.nextInt(3) != 0;
     network.add(
-        new Certain(
-            () -> {
-              if (it.seal().equals(seal)) {
-                oracle.onSwept(done);
-                run(table.onOrphansSettled(it.seal(), done, Set.of(), nowNs));
-              }
-            }));
+        new Certain(() -> {
+          if (it.seal().equals(seal)) {
+            oracle.onSwept(done);
+            run(table.onOrphansSettled(it.seal(), done, Set.of(), nowNs));
+          }
+        }));
   }
 
   /** A message within one process, which is neither lost nor repeated. */

@@ -306,11 +306,10 @@ class NameLeasesTest {
     Patch mutant =
         Patch.of(
             NameLeases.class, "floorKey(change.request) != null", "containsKey(change.request)");
-    mutant.run(
-        () -> {
-          NameLeasesTest test = new NameLeasesTest();
-          assertThat(test.answerOnlyTheSecondNotice()).containsExactly(answered(2));
-        });
+    mutant.run(() -> {
+      NameLeasesTest test = new NameLeasesTest();
+      assertThat(test.answerOnlyTheSecondNotice()).containsExactly(answered(2));
+    });
   }
 
   private List<LeaseEffect> answerOnlyTheSecondNotice() {

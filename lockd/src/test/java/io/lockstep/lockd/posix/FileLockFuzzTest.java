@@ -40,7 +40,8 @@ class FileLockFuzzTest {
                     public void clear(long start, long end) {
                       overlapping(start, end).forEach(p -> super.clear(p.start(), p.end()));
                     }
-                  }"""),
+                  }\
+                  """),
               "readers do not keep a writer out",
               Patch.of(InodeLocks.class, "if (piece.write() ||", "if (piece.write() &&")
                   .and("|| request.writes()); if (blocks)", "&& request.writes()); if (blocks)"),
@@ -84,12 +85,11 @@ class FileLockFuzzTest {
 
   @Test
   void everyMutantIsKilled() {
-    MUTANTS.forEach(
-        (name, mutant) -> {
-          String failure = mutant.call(FileLockFuzzTest::firstFailure);
-          assertThat(failure).as(name).isNotEmpty();
-          System.out.println(name + ": killed by " + failure.lines().findFirst().orElseThrow());
-        });
+    MUTANTS.forEach((name, mutant) -> {
+      String failure = mutant.call(FileLockFuzzTest::firstFailure);
+      assertThat(failure).as(name).isNotEmpty();
+      System.out.println(name + ": killed by " + failure.lines().findFirst().orElseThrow());
+    });
   }
 
   /** Empty if all seeds pass. */

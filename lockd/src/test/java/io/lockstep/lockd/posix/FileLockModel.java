@@ -188,17 +188,16 @@ final class FileLockModel {
 
   private Set<Holder> blockers(LockRequest request) {
     Set<Holder> blockers = new HashSet<>();
-    bytes.forEach(
-        (slot, types) -> {
-          if (slot.place().equals(request.place()) && !slot.holder().equals(request.holder())) {
-            for (int at = 0; at < SLOTS; at++) {
-              boolean inside = at >= request.start() && at < request.end();
-              if (inside && (types[at] == 2 || (types[at] == 1 && request.writes()))) {
-                blockers.add(slot.holder());
-              }
-            }
+    bytes.forEach((slot, types) -> {
+      if (slot.place().equals(request.place()) && !slot.holder().equals(request.holder())) {
+        for (int at = 0; at < SLOTS; at++) {
+          boolean inside = at >= request.start() && at < request.end();
+          if (inside && (types[at] == 2 || (types[at] == 1 && request.writes()))) {
+            blockers.add(slot.holder());
           }
-        });
+        }
+      }
+    });
     return blockers;
   }
 
@@ -224,18 +223,17 @@ final class FileLockModel {
   /** Returns the locks of each owner as the rows of a table should show them. */
   Map<String, String> held() {
     Map<String, String> all = new TreeMap<>();
-    bytes.forEach(
-        (slot, types) -> {
-          StringBuilder text = new StringBuilder();
-          boolean any = false;
-          for (int type : types) {
-            text.append(".rW".charAt(type));
-            any |= type != 0;
-          }
-          if (any) {
-            all.put(slot.toString(), text.toString());
-          }
-        });
+    bytes.forEach((slot, types) -> {
+      StringBuilder text = new StringBuilder();
+      boolean any = false;
+      for (int type : types) {
+        text.append(".rW".charAt(type));
+        any |= type != 0;
+      }
+      if (any) {
+        all.put(slot.toString(), text.toString());
+      }
+    });
     return all;
   }
 

@@ -457,10 +457,9 @@ class FileLockTableTest {
                 ".forEach(former -> takeAway(former, false)); } return refused;",
                 "; } return refused;"));
     for (Patch mutant : mutants) {
-      mutant.assertCaughtBy(
-          () ->
-              new FileLockTableTest()
-                  .locksOfAReplacedSessionWaitForItsSuccessorWhichKeepsWhatItReports());
+      mutant.assertCaughtBy(() ->
+          new FileLockTableTest()
+              .locksOfAReplacedSessionWaitForItsSuccessorWhichKeepsWhatItReports());
     }
   }
 

@@ -106,10 +106,9 @@ public final class Delegations {
   public static boolean isReservedOutside(KvReader state, long inode, long volume) {
     Catalogue catalogue = new Catalogue(state);
     return Stream.concat(catalogue.sessions().stream(), catalogue.estates().stream())
-        .anyMatch(
-            session ->
-                session.getVolume() != volume
-                    && account(state, session.getSession()).hasReserved(inode));
+        .anyMatch(session ->
+            session.getVolume() != volume
+                && account(state, session.getSession()).hasReserved(inode));
   }
 
   /** The answer to a request that has to wait for these. It never leaves the master. */

@@ -35,13 +35,12 @@ final class ExclusiveMounts {
             other -> other.getExclusive() && other.getVolume() == volume && !other.equals(replaced))
         .filter(other -> other.getSession() != open.getFormerSession())
         .findFirst()
-        .map(
-            other ->
-                Replies.failure(
-                    refusal,
-                    String.format(
-                        "volume '%s' is mounted exclusively on %s at %s: unmount it there, or wait 10 s if that mount has died",
-                        open.getVolume(), other.getHost(), other.getMountPoint())))
+        .map(other ->
+            Replies.failure(
+                refusal,
+                String.format(
+                    "volume '%s' is mounted exclusively on %s at %s: unmount it there, or wait 10 s if that mount has died",
+                    open.getVolume(), other.getHost(), other.getMountPoint())))
         .orElse(Replies.OK);
   }
 }

@@ -161,18 +161,17 @@ public final class Followers {
         .setReport(VolumeMirroring.printable(ask.getReport()));
     mirrors
         .pair(ask.getBase())
-        .ifPresent(
-            base -> {
-              follower.setCopied(base.getPair());
-              adopt(state, session, base);
-              if (base.getSnapshot() > record.getBaseSnapshot()) {
-                // This volume was promoted, and the way back no longer needs its last pair.
-                record.clearBaseSnapshot();
-              }
-              owned(mirrors, name(session)).stream()
-                  .filter(each -> each.getSnapshot() < base.getSnapshot())
-                  .forEach(each -> VolumeMirroring.maybeRetire(state, volume, each));
-            });
+        .ifPresent(base -> {
+          follower.setCopied(base.getPair());
+          adopt(state, session, base);
+          if (base.getSnapshot() > record.getBaseSnapshot()) {
+            // This volume was promoted, and the way back no longer needs its last pair.
+            record.clearBaseSnapshot();
+          }
+          owned(mirrors, name(session)).stream()
+              .filter(each -> each.getSnapshot() < base.getSnapshot())
+              .forEach(each -> VolumeMirroring.maybeRetire(state, volume, each));
+        });
     VolumeMirroring.put(state, volume, with(record, follower));
     return MirrorSessions.endFormerReaders(state, session, Replies.OK);
   }

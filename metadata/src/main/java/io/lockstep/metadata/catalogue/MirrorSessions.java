@@ -77,12 +77,11 @@ final class MirrorSessions {
     return open.getKind() != SessionKind.MIRROR_WRITER
         ? Replies.OK
         : writer(catalogue.sessions(), volume)
-            .map(
-                other ->
-                    Replies.failure(
-                        ErrorCode.RESOURCE_BUSY,
-                        "the service on %s runs mirror '%s'"
-                            .formatted(other.getHost(), open.getVolume())))
+            .map(other ->
+                Replies.failure(
+                    ErrorCode.RESOURCE_BUSY,
+                    "the service on %s runs mirror '%s'"
+                        .formatted(other.getHost(), open.getVolume())))
             .orElse(Replies.OK);
   }
 

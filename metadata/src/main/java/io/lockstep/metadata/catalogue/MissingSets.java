@@ -95,9 +95,8 @@ public final class MissingSets {
       volume.getFormerLossesList().forEach(loss -> bounds.put(loss.getSet(), loss.getBelowInode()));
       volume.getLostSetsList().forEach(set -> bounds.put(set, nextInode));
       volume.clearFormerLosses();
-      bounds.forEach(
-          (set, bound) ->
-              volume.addFormerLosses(FormerLoss.newBuilder().setSet(set).setBelowInode(bound)));
+      bounds.forEach((set, bound) ->
+          volume.addFormerLosses(FormerLoss.newBuilder().setSet(set).setBelowInode(bound)));
     }
     volume.clearLostSets();
   }

@@ -67,9 +67,8 @@ public final class PlacementOperations {
     }
     if (change.hasZone()) {
       onMachineOf(catalogue, daemon)
-          .forEach(
-              each ->
-                  Catalogue.put(state, each.toBuilder().setAssignedZone(change.getZone()).build()));
+          .forEach(each ->
+              Catalogue.put(state, each.toBuilder().setAssignedZone(change.getZone()).build()));
     }
     return Replies.OK;
   }
@@ -93,11 +92,10 @@ public final class PlacementOperations {
 
   private static Stream<DaemonRecord> onMachineOf(Catalogue catalogue, DaemonRecord daemon) {
     return catalogue.daemons().stream()
-        .filter(
-            each ->
-                daemon.getMachine().isEmpty()
-                    ? each.getDaemon().equals(daemon.getDaemon())
-                    : each.getMachine().equals(daemon.getMachine()));
+        .filter(each ->
+            daemon.getMachine().isEmpty()
+                ? each.getDaemon().equals(daemon.getDaemon())
+                : each.getMachine().equals(daemon.getMachine()));
   }
 
   /**

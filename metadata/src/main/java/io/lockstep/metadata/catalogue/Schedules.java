@@ -107,10 +107,9 @@ public final class Schedules {
             .map(schedule -> madeBy(all, schedule.getEverySeconds()))
             .flatMap(made -> made.stream().limit(Math.max(0, made.size() - 1)));
     return Stream.concat(scheduled, UndoSnapshots.ready(all).stream())
-        .filter(
-            each ->
-                !UndoSnapshots.isWantedBy(all.getRevert(), each)
-                    && !cloned.contains(each.getSnapshot()))
+        .filter(each ->
+            !UndoSnapshots.isWantedBy(all.getRevert(), each)
+                && !cloned.contains(each.getSnapshot()))
         .min(Comparator.comparingLong(SnapshotRecord::getSnapshot));
   }
 

@@ -128,11 +128,9 @@ final class SessionOperations {
    */
   private static @Nullable SessionRecord openedBefore(List<SessionRecord> own, OpenSession open) {
     return own.stream()
-        .filter(
-            known ->
-                (open.getAttempt() != 0 && known.getAttempt() == open.getAttempt())
-                    || (Estates.hasTenure(known, open)
-                        && known.getSession() > open.getFormerSession()))
+        .filter(known ->
+            (open.getAttempt() != 0 && known.getAttempt() == open.getAttempt())
+                || (Estates.hasTenure(known, open) && known.getSession() > open.getFormerSession()))
         .findFirst()
         .orElse(null);
   }

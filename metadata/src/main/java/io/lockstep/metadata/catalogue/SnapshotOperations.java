@@ -247,12 +247,11 @@ public final class SnapshotOperations {
 
   private static List<SetEpoch> reopened(Catalogue catalogue, VolumeRecord volume) {
     return volume.getSetsList().stream()
-        .map(
-            set ->
-                SetEpoch.newBuilder()
-                    .setSet(set)
-                    .setEpoch(catalogue.set(set).getConfig().getReopenedEpoch())
-                    .build())
+        .map(set ->
+            SetEpoch.newBuilder()
+                .setSet(set)
+                .setEpoch(catalogue.set(set).getConfig().getReopenedEpoch())
+                .build())
         .toList();
   }
 
@@ -354,13 +353,12 @@ public final class SnapshotOperations {
       catalogue.snapshots(volume.getVolume()).getSnapshotsList().stream()
           .filter(snapshot -> snapshot.getState() != State.DELETING)
           .reduce((older, newer) -> newer)
-          .ifPresent(
-              newest ->
-                  cuts.add(
-                      StartLockdReply.Cut.newBuilder()
-                          .setSnapshot(newest.getSnapshot())
-                          .addAllSets(volume.getSetsList())
-                          .build()));
+          .ifPresent(newest ->
+              cuts.add(
+                  StartLockdReply.Cut.newBuilder()
+                      .setSnapshot(newest.getSnapshot())
+                      .addAllSets(volume.getSetsList())
+                      .build()));
     }
     return cuts;
   }

@@ -40,10 +40,9 @@ public final class PromisedBytes {
   public void onTick(LongUnaryOperator heldBytes, long nowNs) {
     bySet.values().removeIf(promise -> nowNs - promise.madeNs >= LIFE_NS);
     // A later deletion must not make a kept promise look open again.
-    bySet.replaceAll(
-        (set, promise) ->
-            heldBytes.applyAsLong(set) < promise.expectedBytes
-                ? promise
-                : new Promise(0, promise.madeNs));
+    bySet.replaceAll((set, promise) ->
+        heldBytes.applyAsLong(set) < promise.expectedBytes
+            ? promise
+            : new Promise(0, promise.madeNs));
   }
 }

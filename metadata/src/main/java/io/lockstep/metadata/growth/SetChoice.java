@@ -172,9 +172,8 @@ public final class SetChoice {
     List<Disk> roomy =
         pool.usable().stream()
             .filter(this::isRoomy)
-            .filter(
-                disk ->
-                    freeBytes(disk) >= NEW_SET_BYTES && disk.space().freeInodes() >= NEW_SET_INODES)
+            .filter(disk ->
+                freeBytes(disk) >= NEW_SET_BYTES && disk.space().freeInodes() >= NEW_SET_INODES)
             .toList();
     List<Disk> idle =
         roomy.stream().filter(disk -> !ready.contains(disk) && !avoided.test(disk)).toList();

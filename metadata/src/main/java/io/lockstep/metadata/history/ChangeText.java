@@ -72,14 +72,13 @@ public record ChangeText(Map<ByteString, String> daemons) {
     List<String> details = new ArrayList<>();
     ((Message) request.getField(body))
         .getAllFields()
-        .forEach(
-            (field, value) -> {
-              if (SUBJECTS.contains(field.getName())) {
-                value(field, value).ifPresent(subjects::add);
-              } else {
-                addDetails(field, value, details);
-              }
-            });
+        .forEach((field, value) -> {
+          if (SUBJECTS.contains(field.getName())) {
+            value(field, value).ifPresent(subjects::add);
+          } else {
+            addDetails(field, value, details);
+          }
+        });
     boolean gone = request.getRetireDaemon().getRetirement().getGone();
     String text =
         gone
@@ -99,9 +98,8 @@ public record ChangeText(Map<ByteString, String> daemons) {
             change.getFollow().getSettings(),
             change.getPromote().toBuilder().clearAtMs().build(),
             change.getAllow())
-        .forEach(
-            part ->
-                part.getAllFields().forEach((field, value) -> addDetails(field, value, details)));
+        .forEach(part ->
+            part.getAllFields().forEach((field, value) -> addDetails(field, value, details)));
     if (change.getPromote().getAtMs() != 0) {
       details.add("an older copy");
     }

@@ -136,10 +136,9 @@ final class ReplicaTopics {
   /** The volumes that have such a set. The test also gets the expected number of replicas. */
   private List<String> volumes(BiPredicate<SetConfig, Integer> test) {
     return survey.volumes().stream()
-        .filter(
-            volume ->
-                volume.sets().stream()
-                    .anyMatch(set -> test.test(set, expected.get(volume.record().getVolume()))))
+        .filter(volume ->
+            volume.sets().stream()
+                .anyMatch(set -> test.test(set, expected.get(volume.record().getVolume()))))
         .map(volume -> volume.record().getName())
         .toList();
   }

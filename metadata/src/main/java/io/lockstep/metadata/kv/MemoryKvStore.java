@@ -60,9 +60,8 @@ public final class MemoryKvStore implements KvStore {
     public void commit() {
       Check.that(open == this, "commit of a batch that has ended");
       PersistentTree[] next = {state};
-      overlay.forEachChange(
-          (key, value) ->
-              next[0] = value == null ? next[0].without(key) : next[0].with(key, value));
+      overlay.forEachChange((key, value) ->
+          next[0] = value == null ? next[0].without(key) : next[0].with(key, value));
       state = next[0];
       open = null;
     }

@@ -26,12 +26,11 @@ public record HalfCopies(Map<Long, Long> copies, long next) {
           return rows.size() < rowsMax;
         });
     Map<Long, Long> copies = new TreeMap<>();
-    rows.forEach(
-        (inode, kept) -> {
-          if (!kept.getWhole()) {
-            copies.put(inode, kept.getObject());
-          }
-        });
+    rows.forEach((inode, kept) -> {
+      if (!kept.getWhole()) {
+        copies.put(inode, kept.getObject());
+      }
+    });
     return new HalfCopies(copies, rows.size() < rowsMax ? 0 : rows.lastKey() + 1);
   }
 }

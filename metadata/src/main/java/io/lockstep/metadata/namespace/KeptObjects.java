@@ -149,10 +149,9 @@ final class KeptObjects {
     return copies.stream()
         .filter(copy -> copy.getFrom() == 0 && copy.getSize() > 0)
         .findFirst()
-        .map(
-            copy ->
-                former.path(former.inode(copy.getFile())).toStringUtf8()
-                    + " cannot be copied: the snapshot has lost it in a metadata restore, so copy the other files from .snapshots");
+        .map(copy ->
+            former.path(former.inode(copy.getFile())).toStringUtf8()
+                + " cannot be copied: the snapshot has lost it in a metadata restore, so copy the other files from .snapshots");
   }
 
   /** No snapshot needs this object any more: it is deleted like that of a deleted file. */

@@ -69,18 +69,17 @@ final class Ledger {
 
   void save() {
     unsaved.values().removeIf(Usage.NONE::equals);
-    unsaved.forEach(
-        (account, more) -> {
-          AccountRecord before = accounts().record(account);
-          if (!Kind.DIRECTORY.has(account) || before.getDirectory() != 0) {
-            store(
-                account,
-                before.toBuilder()
-                    .setFiles(before.getFiles() + more.inodes())
-                    .setBytes(before.getBytes() + more.bytes())
-                    .build());
-          }
-        });
+    unsaved.forEach((account, more) -> {
+      AccountRecord before = accounts().record(account);
+      if (!Kind.DIRECTORY.has(account) || before.getDirectory() != 0) {
+        store(
+            account,
+            before.toBuilder()
+                .setFiles(before.getFiles() + more.inodes())
+                .setBytes(before.getBytes() + more.bytes())
+                .build());
+      }
+    });
     unsaved.clear();
   }
 

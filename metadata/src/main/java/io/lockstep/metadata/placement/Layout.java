@@ -93,12 +93,9 @@ public final class Layout {
     former.keySet().retainAll(setBytes.keySet());
     former
         .values()
-        .forEach(
-            replica ->
-                goingBytes.merge(
-                    disk.daemon(),
-                    Math.max(0, replica.bytes() - replica.commonBytes()),
-                    Long::sum));
+        .forEach(replica ->
+            goingBytes.merge(
+                disk.daemon(), Math.max(0, replica.bytes() - replica.commonBytes()), Long::sum));
   }
 
   Collection<Disk> disks() {

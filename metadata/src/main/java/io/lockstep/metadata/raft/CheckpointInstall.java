@@ -87,11 +87,10 @@ final class CheckpointInstall implements AutoCloseable {
   CompletableFuture<TermIndex> begin(String address, long firstAvailable) {
     CompletableFuture<TermIndex> result = new CompletableFuture<>();
     boolean accepted =
-        agent.execute(
-            () ->
-                agent.schedule(
-                    pause.leftNs(agent.clock().nowNs()),
-                    () -> attempt(address, firstAvailable - 1, result)));
+        agent.execute(() ->
+            agent.schedule(
+                pause.leftNs(agent.clock().nowNs()),
+                () -> attempt(address, firstAvailable - 1, result)));
     if (!accepted) {
       result.completeExceptionally(new IOException("this master is stopping"));
     }

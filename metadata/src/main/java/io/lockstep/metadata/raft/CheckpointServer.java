@@ -72,14 +72,13 @@ public final class CheckpointServer implements RequestHandler {
   public void onRequest(Request request, Payload payload, Responder responder) {
     payload.release();
     boolean accepted =
-        agent.execute(
-            () -> {
-              if (request.hasOpenCheckpoint()) {
-                open(request.getOpenCheckpoint().getMinIndex(), responder);
-              } else {
-                read(request.getReadCheckpoint(), responder);
-              }
-            });
+        agent.execute(() -> {
+          if (request.hasOpenCheckpoint()) {
+            open(request.getOpenCheckpoint().getMinIndex(), responder);
+          } else {
+            read(request.getReadCheckpoint(), responder);
+          }
+        });
     if (!accepted) {
       responder.fail(ErrorCode.BUSY, "this master has too many requests for checkpoints");
     }

@@ -91,9 +91,8 @@ public final class MasterFiles {
     if (seals.isGroupSound()) {
       seals.group().stream()
           .map(LogEntryProto::getConfigurationEntry)
-          .flatMap(
-              group ->
-                  Stream.concat(group.getPeersList().stream(), group.getListenersList().stream()))
+          .flatMap(group ->
+              Stream.concat(group.getPeersList().stream(), group.getListenersList().stream()))
           .forEach(peer -> all.put(peer.getId().toStringUtf8(), peer.getAddress()));
     }
     return all;

@@ -145,11 +145,10 @@ public final class MasterRaft implements ReplicatedLog {
             .setServerId(self)
             .setGroup(RaftGroup.valueOf(group, voters))
             .setParameters(transport.parameters())
-            .setStateMachineRegistry(
-                id -> {
-                  RaftSettings.forGroup(settings);
-                  return state;
-                })
+            .setStateMachineRegistry(id -> {
+              RaftSettings.forGroup(settings);
+              return state;
+            })
             .setProperties(settings)
             .setOption(known ? RaftStorage.StartupOption.RECOVER : RaftStorage.StartupOption.FORMAT)
             .build();
@@ -161,12 +160,11 @@ public final class MasterRaft implements ReplicatedLog {
             state::position,
             why -> events.onFailure(OldLog.STOPS, why));
     transport.setGuard(guard);
-    state.whenOpened(
-        () -> {
-          logCheck.compare(state.position().getApplied(), checkpoints.newest());
-          logCheck.refuseDamage();
-          askDaemons(peers);
-        });
+    state.whenOpened(() -> {
+      logCheck.compare(state.position().getApplied(), checkpoints.newest());
+      logCheck.refuseDamage();
+      askDaemons(peers);
+    });
     this.masters =
         new MasterGroup(
             server,

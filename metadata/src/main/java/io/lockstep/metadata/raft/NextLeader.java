@@ -33,21 +33,20 @@ final class NextLeader {
     Request list = Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
     AtomicBoolean found = new AtomicBoolean();
     AtomicInteger unfit = new AtomicInteger();
-    candidates.forEach(
-        (name, peer) ->
-            peer.call(
-                list,
-                ASK_NS,
-                (reply, payload) -> {
-                  payload.release();
-                  if (!hasCaughtUp(reply.getListMasters(), name, applied)) {
-                    if (unfit.incrementAndGet() == candidates.size()) {
-                      then.accept(Optional.empty());
-                    }
-                  } else if (!found.getAndSet(true)) {
-                    then.accept(Optional.of(name));
-                  }
-                }));
+    candidates.forEach((name, peer) ->
+        peer.call(
+            list,
+            ASK_NS,
+            (reply, payload) -> {
+              payload.release();
+              if (!hasCaughtUp(reply.getListMasters(), name, applied)) {
+                if (unfit.incrementAndGet() == candidates.size()) {
+                  then.accept(Optional.empty());
+                }
+              } else if (!found.getAndSet(true)) {
+                then.accept(Optional.of(name));
+              }
+            }));
   }
 
   private static boolean hasCaughtUp(ListMastersReply said, String name, long applied) {

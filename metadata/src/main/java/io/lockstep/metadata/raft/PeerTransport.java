@@ -225,13 +225,12 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
    * vote later, but never another entry.
    */
   void restartAppenders() {
-    appenders.forEach(
-        (master, appender) -> {
-          if (!appender.isRunning() && appenders.remove(master, appender)) {
-            // This starts none for a master outside of the group.
-            appender.getLeaderState().restart(appender);
-          }
-        });
+    appenders.forEach((master, appender) -> {
+      if (!appender.isRunning() && appenders.remove(master, appender)) {
+        // This starts none for a master outside of the group.
+        appender.getLeaderState().restart(appender);
+      }
+    });
   }
 
   /** Whether this master sends its log to that one. */

@@ -35,12 +35,9 @@ record StateComparison(List<DigestRow> own, List<ListMastersReply> others, int m
 
   private Stream<DigestRow> objections(ListMastersReply other) {
     return other.getDigestsList().stream()
-        .filter(
-            step ->
-                own.stream()
-                    .anyMatch(
-                        mine ->
-                            mine.getIndex() == step.getIndex()
-                                && mine.getDigest() != step.getDigest()));
+        .filter(step ->
+            own.stream()
+                .anyMatch(mine ->
+                    mine.getIndex() == step.getIndex() && mine.getDigest() != step.getDigest()));
   }
 }

@@ -66,22 +66,20 @@ final class StateWatch {
     Map<String, CompletableFuture<Reply>> calls = new TreeMap<>();
     group
         .others()
-        .forEach(
-            (name, address) ->
-                calls.put(
-                    name,
-                    address.isEmpty()
-                        ? CompletableFuture.completedFuture(Replies.OK)
-                        : Calls.async(peers.peer(address), question, PAUSE_NS)));
+        .forEach((name, address) ->
+            calls.put(
+                name,
+                address.isEmpty()
+                    ? CompletableFuture.completedFuture(Replies.OK)
+                    : Calls.async(peers.peer(address), question, PAUSE_NS)));
     CompletableFuture<?> unused =
         CompletableFuture.allOf(calls.values().toArray(CompletableFuture<?>[]::new))
-            .thenRun(
-                () ->
-                    agent.schedule(
-                        0,
-                        damage == null
-                            ? () -> compare(calls)
-                            : () -> maybeStop(damage, calls.values())));
+            .thenRun(() ->
+                agent.schedule(
+                    0,
+                    damage == null
+                        ? () -> compare(calls)
+                        : () -> maybeStop(damage, calls.values())));
   }
 
   private Request checkpoint() {
@@ -102,14 +100,13 @@ final class StateWatch {
 
   private void compare(Map<String, CompletableFuture<Reply>> calls) {
     List<ListMastersReply> answers = new ArrayList<>();
-    calls.forEach(
-        (name, call) -> {
-          ListMastersReply answer = call.join().getListMasters();
-          // Another master may have that address by now, and must not count twice.
-          if (answer.getSelf().equals(name)) {
-            answers.add(answer);
-          }
-        });
+    calls.forEach((name, call) -> {
+      ListMastersReply answer = call.join().getListMasters();
+      // Another master may have that address by now, and must not count twice.
+      if (answer.getSelf().equals(name)) {
+        answers.add(answer);
+      }
+    });
     StateComparison comparison =
         new StateComparison(
             group.list().getListMasters().getDigestsList(), answers, calls.size() + 1);

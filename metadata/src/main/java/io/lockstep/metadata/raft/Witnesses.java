@@ -58,10 +58,9 @@ public final class Witnesses {
         new Catalogue(state)
             .daemons().stream()
                 .map(daemon -> peers.daemon(daemon.getAddress(), Convert.uuid(daemon.getDaemon())))
-                .map(
-                    peer ->
-                        Calls.async(peer, request, ANSWER_NS)
-                            .thenAccept(reply -> onSeen(reply.getHeardStamp())))
+                .map(peer ->
+                    Calls.async(peer, request, ANSWER_NS)
+                        .thenAccept(reply -> onSeen(reply.getHeardStamp())))
                 .toArray(CompletableFuture<?>[]::new));
   }
 

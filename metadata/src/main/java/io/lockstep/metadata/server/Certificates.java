@@ -124,10 +124,9 @@ final class Certificates {
           responder.reply(read(state -> new IdentityListing(state).all(ports.wallTimeNs())));
       case DESCRIBE_CLIENT ->
           responder.reply(
-              read(
-                  state ->
-                      new IdentityListing(state)
-                          .of(responder.peer().holder(), name.cluster(), masters())));
+              read(state ->
+                  new IdentityListing(state)
+                      .of(responder.peer().holder(), name.cluster(), masters())));
       default -> responder.fail(ErrorCode.BAD_REQUEST, "not served: " + request.getBodyCase());
     }
   }
@@ -259,11 +258,9 @@ final class Certificates {
   private void enrol(Enrol asked, Responder responder) throws Outcome {
     byte[] request = asked.getRequest().toByteArray();
     TokenRecord token =
-        read(
-            state ->
-                Objects.requireNonNullElse(
-                    new Identities(state).token(asked.getToken()),
-                    TokenRecord.getDefaultInstance()));
+        read(state ->
+            Objects.requireNonNullElse(
+                new Identities(state).token(asked.getToken()), TokenRecord.getDefaultInstance()));
     String wanted = asked.getName().isEmpty() ? token.getName() : asked.getName();
     boolean provisions = Ownership.provisions(token.getGrantsList());
     boolean ofNode = provisions && TokenSecrets.isOfNodes(asked.getSecret(), token);

@@ -57,11 +57,10 @@ record ChangeRecorder(RequestHandler next, Supplier<MasterContext> leader)
       Stream.of(BodyCase.values())
           .filter(
               kind -> Set.of(Role.ADMIN, Role.PROVISIONER).containsAll(Permissions.senders(kind)))
-          .filter(
-              kind ->
-                  !READS.contains(kind)
-                      && !MasterRequests.QUERIES.contains(kind)
-                      && !kind.name().startsWith("LIST_"))
+          .filter(kind ->
+              !READS.contains(kind)
+                  && !MasterRequests.QUERIES.contains(kind)
+                  && !kind.name().startsWith("LIST_"))
           .collect(Collectors.toUnmodifiableSet());
 
   /** After these answers, the change may still happen. */
@@ -85,17 +84,16 @@ record ChangeRecorder(RequestHandler next, Supplier<MasterContext> leader)
       return;
     }
     payload.release();
-    context.enter(
-        () -> {
-          Attempt attempt = new Attempt(context, request, responder);
-          if (request.hasTransferLead()) {
-            // A master that has handed over the lead cannot log the outcome.
-            attempt.log(attempt.done(), () -> next.onRequest(request, Payload.EMPTY, responder));
-          } else {
-            Responder logging = responder.through(attempt::onReply);
-            attempt.log(attempt.asked(), () -> next.onRequest(request, Payload.EMPTY, logging));
-          }
-        });
+    context.enter(() -> {
+      Attempt attempt = new Attempt(context, request, responder);
+      if (request.hasTransferLead()) {
+        // A master that has handed over the lead cannot log the outcome.
+        attempt.log(attempt.done(), () -> next.onRequest(request, Payload.EMPTY, responder));
+      } else {
+        Responder logging = responder.through(attempt::onReply);
+        attempt.log(attempt.asked(), () -> next.onRequest(request, Payload.EMPTY, logging));
+      }
+    });
   }
 
   /** A backup is one event, which follows from the record of its volume. */

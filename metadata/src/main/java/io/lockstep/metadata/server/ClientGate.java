@@ -123,17 +123,15 @@ record ClientGate(
 
   /** Lets out only what is about a volume that the client may mount. It asks before it does. */
   private static Responder ownVolumes(Responder responder) {
-    return responder.through(
-        (reply, payload) -> {
-          String volume = Long.toUnsignedString(reply.getVolume().getVolume().getVolume());
-          if (Replies.isOk(reply)
-              && !Grant.allowVolume(
-                  responder.peer().holder().grants(), Role.CLIENT, volume, true)) {
-            refuse(payload, responder, "this client may not mount that volume");
-          } else {
-            responder.reply(reply, payload);
-          }
-        });
+    return responder.through((reply, payload) -> {
+      String volume = Long.toUnsignedString(reply.getVolume().getVolume().getVolume());
+      if (Replies.isOk(reply)
+          && !Grant.allowVolume(responder.peer().holder().grants(), Role.CLIENT, volume, true)) {
+        refuse(payload, responder, "this client may not mount that volume");
+      } else {
+        responder.reply(reply, payload);
+      }
+    });
   }
 
   static boolean isChange(Request request) {

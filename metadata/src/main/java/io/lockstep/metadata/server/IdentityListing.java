@@ -124,15 +124,14 @@ final class IdentityListing {
       List<SessionRecord> sessions, Predicate<SessionRecord> shown) {
     return sessions.stream()
         .filter(shown)
-        .map(
-            session ->
-                KnownMount.newBuilder()
-                    .setClient(session.getClient())
-                    .setHost(session.getHost())
-                    .setPid(session.getPid())
-                    .setMountPoint(session.getMountPoint())
-                    .setVersion(session.getVersion())
-                    .build())
+        .map(session ->
+            KnownMount.newBuilder()
+                .setClient(session.getClient())
+                .setHost(session.getHost())
+                .setPid(session.getPid())
+                .setMountPoint(session.getMountPoint())
+                .setVersion(session.getVersion())
+                .build())
         .toList();
   }
 

@@ -62,15 +62,14 @@ public final class LeaderGate implements RequestFilter {
   }
 
   private Responder gated(Responder responder) {
-    return responder.through(
-        (reply, payload) -> {
-          // A refusal stays as it is: it may name the leader.
-          if (Replies.code(reply) == ErrorCode.NOT_LEADER || hasLease.getAsBoolean()) {
-            responder.reply(reply, payload);
-          } else {
-            awaitProof.accept(led -> onProof(led, responder, reply, payload));
-          }
-        });
+    return responder.through((reply, payload) -> {
+      // A refusal stays as it is: it may name the leader.
+      if (Replies.code(reply) == ErrorCode.NOT_LEADER || hasLease.getAsBoolean()) {
+        responder.reply(reply, payload);
+      } else {
+        awaitProof.accept(led -> onProof(led, responder, reply, payload));
+      }
+    });
   }
 
   private static void onProof(boolean led, Responder responder, Reply reply, Payload payload) {

@@ -572,11 +572,10 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       then.run();
       return;
     }
-    enter(
-        () -> {
-          lasting.lockd().onSessionReplaced(opened.getReplaced(), opened.getSession());
-          then.run();
-        });
+    enter(() -> {
+      lasting.lockd().onSessionReplaced(opened.getReplaced(), opened.getSession());
+      then.run();
+    });
   }
 
   /** All sets of a volume may not fit in a message. A mount asks for those that it lacks. */
@@ -641,12 +640,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       if (operation.hasStartLockd()) {
         lockdTerm = reply.getStartLockd().getTerm();
       }
-      enter(
-          () -> {
-            if (lead != null) {
-              withState(now -> lead.onApplied(operation, reply, now));
-            }
-          });
+      enter(() -> {
+        if (lead != null) {
+          withState(now -> lead.onApplied(operation, reply, now));
+        }
+      });
     }
 
     @Override

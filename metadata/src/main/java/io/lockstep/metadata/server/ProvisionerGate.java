@@ -61,18 +61,17 @@ record ProvisionerGate(
   }
 
   private static Responder ownRows(Responder responder, String owner) {
-    return responder.through(
-        (reply, payload) -> {
-          Reply.Builder own = reply.toBuilder();
-          if (reply.hasListVolumes()) {
-            own.getListVolumesBuilder()
-                .clearVolumes()
-                .addAllVolumes(
-                    reply.getListVolumes().getVolumesList().stream()
-                        .filter(row -> row.getOptions().getOwner().equals(owner))
-                        .toList());
-          }
-          responder.reply(own.build(), payload);
-        });
+    return responder.through((reply, payload) -> {
+      Reply.Builder own = reply.toBuilder();
+      if (reply.hasListVolumes()) {
+        own.getListVolumesBuilder()
+            .clearVolumes()
+            .addAllVolumes(
+                reply.getListVolumes().getVolumesList().stream()
+                    .filter(row -> row.getOptions().getOwner().equals(owner))
+                    .toList());
+      }
+      responder.reply(own.build(), payload);
+    });
   }
 }

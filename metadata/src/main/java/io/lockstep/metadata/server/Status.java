@@ -76,32 +76,31 @@ final class Status {
       boolean shortOfHeap) {
     long nowNs = ports.nowNs();
     Reply reply =
-        ports.read(
-            state -> {
-              Catalogue catalogue = new Catalogue(state);
-              ClusterStatusReply.Builder status =
-                  ClusterStatusReply.newBuilder()
-                      .setCluster(cluster)
-                      .setVersion(version)
-                      .setLevel(ports.level())
-                      .setLeader(leader)
-                      .setShortOfHeap(shortOfHeap)
-                      .setAppliedIndex(ports.appliedIndex())
-                      .setLockdTerm(catalogue.lockdTerm())
-                      .setHealBytesPerSecond(catalogue.healBytesPerSecond())
-                      .addAllDaemons(daemons.rows(nowNs))
-                      .addAllForeignDaemons(daemons.foreign().rows(nowNs))
-                      .addAllSettleStalls(ports.stalls().rows(nowNs))
-                      .addAllWrongSizes(wrongSizes)
-                      .addAllAwaitedDaemons(restored.awaited())
-                      .addAllForkedReplicas(restored.forks().rows())
-                      .addAllVolumes(taken.addTo(volumes.all(state)));
-              for (SessionRecord session : catalogue.sessions()) {
-                status.addSessions(row(catalogue, session, nowNs));
-              }
-              hideDeleted(status, state);
-              return Reply.newBuilder().setClusterStatus(status).build();
-            });
+        ports.read(state -> {
+          Catalogue catalogue = new Catalogue(state);
+          ClusterStatusReply.Builder status =
+              ClusterStatusReply.newBuilder()
+                  .setCluster(cluster)
+                  .setVersion(version)
+                  .setLevel(ports.level())
+                  .setLeader(leader)
+                  .setShortOfHeap(shortOfHeap)
+                  .setAppliedIndex(ports.appliedIndex())
+                  .setLockdTerm(catalogue.lockdTerm())
+                  .setHealBytesPerSecond(catalogue.healBytesPerSecond())
+                  .addAllDaemons(daemons.rows(nowNs))
+                  .addAllForeignDaemons(daemons.foreign().rows(nowNs))
+                  .addAllSettleStalls(ports.stalls().rows(nowNs))
+                  .addAllWrongSizes(wrongSizes)
+                  .addAllAwaitedDaemons(restored.awaited())
+                  .addAllForkedReplicas(restored.forks().rows())
+                  .addAllVolumes(taken.addTo(volumes.all(state)));
+          for (SessionRecord session : catalogue.sessions()) {
+            status.addSessions(row(catalogue, session, nowNs));
+          }
+          hideDeleted(status, state);
+          return Reply.newBuilder().setClusterStatus(status).build();
+        });
     return reply == null ? CLOSED : reply;
   }
 
@@ -148,11 +147,8 @@ final class Status {
   List<SessionRow> sessions() {
     long nowNs = ports.nowNs();
     List<SessionRow> rows =
-        ports.catalogue(
-            catalogue ->
-                catalogue.sessions().stream()
-                    .map(session -> row(catalogue, session, nowNs))
-                    .toList());
+        ports.catalogue(catalogue ->
+            catalogue.sessions().stream().map(session -> row(catalogue, session, nowNs)).toList());
     return rows == null ? List.of() : rows;
   }
 
@@ -174,34 +170,31 @@ final class Status {
 
   Reply volumes(ListVolumes asked) {
     Reply reply =
-        ports.read(
-            state ->
-                Reply.newBuilder()
-                    .setListVolumes(
-                        ListVolumesReply.newBuilder()
-                            .addAllVolumes(
-                                taken.addTo(
-                                    asked.getDeleted()
-                                        ? volumes.deleted(state)
-                                        : volumes.withSnapshot(state, asked.getSnapshotPrefix()))))
-                    .build());
+        ports.read(state ->
+            Reply.newBuilder()
+                .setListVolumes(
+                    ListVolumesReply.newBuilder()
+                        .addAllVolumes(
+                            taken.addTo(
+                                asked.getDeleted()
+                                    ? volumes.deleted(state)
+                                    : volumes.withSnapshot(state, asked.getSnapshotPrefix()))))
+                .build());
     return reply == null ? CLOSED : reply;
   }
 
   Reply volume(String name) {
     Reply reply =
-        ports.read(
-            state -> {
-              Catalogue catalogue = new Catalogue(state);
-              VolumeRecord volume = catalogue.volume(name);
-              return volume == null
-                  ? Replies.failure(ErrorCode.NOT_FOUND, "there is no volume named '" + name + "'")
-                  : Reply.newBuilder()
-                      .setVolume(
-                          VolumeReply.newBuilder()
-                              .setVolume(taken.addTo(volumes.row(state, volume))))
-                      .build();
-            });
+        ports.read(state -> {
+          Catalogue catalogue = new Catalogue(state);
+          VolumeRecord volume = catalogue.volume(name);
+          return volume == null
+              ? Replies.failure(ErrorCode.NOT_FOUND, "there is no volume named '" + name + "'")
+              : Reply.newBuilder()
+                  .setVolume(
+                      VolumeReply.newBuilder().setVolume(taken.addTo(volumes.row(state, volume))))
+                  .build();
+        });
     return reply == null ? CLOSED : reply;
   }
 

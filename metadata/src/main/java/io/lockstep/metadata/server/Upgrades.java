@@ -67,16 +67,15 @@ final class Upgrades {
     if (asked.isEmpty()) {
       decide(level, answers, then);
     }
-    asked.forEach(
-        (name, address) ->
-            ask(
-                address,
-                reply -> {
-                  answers.put(name, reply);
-                  if (answers.size() == asked.size()) {
-                    decide(level, answers, then);
-                  }
-                }));
+    asked.forEach((name, address) ->
+        ask(
+            address,
+            reply -> {
+              answers.put(name, reply);
+              if (answers.size() == asked.size()) {
+                decide(level, answers, then);
+              }
+            }));
   }
 
   private void ask(String address, Consumer<Reply> then) {

@@ -142,12 +142,11 @@ final class KeeperScript {
     long endNs = nowNs + TimeUnit.MILLISECONDS.toNanos(ms);
     while (nowNs < endNs) {
       nowNs += TICK_NS;
-      heard.forEach(
-          (id, isHeard) -> {
-            if (isHeard) {
-              show(keeper.onHeard(new UUID(0, id), runs.get(id), 0, nowNs));
-            }
-          });
+      heard.forEach((id, isHeard) -> {
+        if (isHeard) {
+          show(keeper.onHeard(new UUID(0, id), runs.get(id), 0, nowNs));
+        }
+      });
       show(keeper.onTick(nowNs));
     }
   }

@@ -48,21 +48,21 @@ class RestoreQuorumTest {
       delimiter = '|',
       textBlock =
           """
-    1 | RW:9 RW:silent           | waits for 2
-    1 | RW:9 RW:gone             | 1=RW
-    1 | RW:9 ERR:silent          | 1=RW 8=ERR
-    1 | ERR:9 RW:silent          | waits for 2
-    2 | RW:9 RW:8 RW:silent      | 1=RW 2=RW 8=ERR
-    2 | RW:9 RW:silent ERR:silent | waits for 2 3
-    2 | RW:9 RW:gone RW:silent   | waits for 3
-    2 | RW:9 RW:gone RW:gone     | 1=RW
-    2 | RW:9 RW:silent           | waits for 2
-          2 | RW:3 RW:3 RW:silent      | waits for 3
-          2 | RW:3 RW:3 RW:3           | 1=RW 2=RW 3=RW
-          1 | RW:3 ERR:silent          | waits for 2
-          2 | RW:3 RW:9 RW:9           | 2=RW 3=RW 8=ERR
-    2 | RW:3 RW:9 RW:silent      | waits for 3
-    """)
+          1 | RW:9 RW:silent           | waits for 2
+          1 | RW:9 RW:gone             | 1=RW
+          1 | RW:9 ERR:silent          | 1=RW 8=ERR
+          1 | ERR:9 RW:silent          | waits for 2
+          2 | RW:9 RW:8 RW:silent      | 1=RW 2=RW 8=ERR
+          2 | RW:9 RW:silent ERR:silent | waits for 2 3
+          2 | RW:9 RW:gone RW:silent   | waits for 3
+          2 | RW:9 RW:gone RW:gone     | 1=RW
+          2 | RW:9 RW:silent           | waits for 2
+                2 | RW:3 RW:3 RW:silent      | waits for 3
+                2 | RW:3 RW:3 RW:3           | 1=RW 2=RW 3=RW
+                1 | RW:3 ERR:silent          | waits for 2
+                2 | RW:3 RW:9 RW:9           | 2=RW 3=RW 8=ERR
+          2 | RW:3 RW:9 RW:silent      | waits for 3
+          """)
   void decides(int minReplicas, String states, String expected) {
     List<Member> members = new ArrayList<>();
     Map<UUID, Long> answered = new HashMap<>();

@@ -85,26 +85,25 @@ class SnapshotSurvivalTest {
       delimiter = ';',
       textBlock =
           """
-      snapshot.getReadyStamp(); 0
-      < set.getBackupStamp(); < 0
-      set.getBackupHistory(); set.getFoundHistory()
-      set.hasFoundHistory(); false
-          set.getFoundStamp() == 0; false
-          State.READY; State.UNRECOGNIZED
-      isBetween(set.getFoundEpoch(),; isBetween(0,
-      """)
+          snapshot.getReadyStamp(); 0
+          < set.getBackupStamp(); < 0
+          set.getBackupHistory(); set.getFoundHistory()
+          set.hasFoundHistory(); false
+              set.getFoundStamp() == 0; false
+              State.READY; State.UNRECOGNIZED
+          isBetween(set.getFoundEpoch(),; isBetween(0,
+          """)
   void mutantIsCaught(String right, String wrong) {
     Patch.of(SnapshotSurvival.class.getName(), right, wrong)
-        .assertCaughtBy(
-            () -> {
-              SnapshotSurvivalTest test = new SnapshotSurvivalTest();
-              test.replicasMustHaveReachedTheSnapshot();
-              test.snapshotOfALowerLevelNeedsReplicasFromAfterTheUpgrade();
-              test.noJumpMayLieBetweenBackupAndReplicas();
-              test.aForkCountsEvenIfItHasMadeNoFile();
-              test.largeCopiesAreDoubtedOnReplicasThatAreBehind();
-              test.aBackupDuringTheComparisonDoesNotHideThatReplicasWereBehind();
-            });
+        .assertCaughtBy(() -> {
+          SnapshotSurvivalTest test = new SnapshotSurvivalTest();
+          test.replicasMustHaveReachedTheSnapshot();
+          test.snapshotOfALowerLevelNeedsReplicasFromAfterTheUpgrade();
+          test.noJumpMayLieBetweenBackupAndReplicas();
+          test.aForkCountsEvenIfItHasMadeNoFile();
+          test.largeCopiesAreDoubtedOnReplicasThatAreBehind();
+          test.aBackupDuringTheComparisonDoesNotHideThatReplicasWereBehind();
+        });
   }
 
   /**

@@ -20,13 +20,12 @@ class SlowDisksTest {
   private static SlowDisks.Measured disk(DiskMedium medium, long requests, long mib, long... ms) {
     List<FlushSample> samples =
         IntStream.range(0, Limits.FLUSH_SAMPLES)
-            .mapToObj(
-                i ->
-                    FlushSample.newBuilder()
-                        .setTookUs(1000 * ms[Math.min(i, ms.length - 1)])
-                        .setRequestsPerSecond(requests)
-                        .setBytesPerSecond(mib << 20)
-                        .build())
+            .mapToObj(i ->
+                FlushSample.newBuilder()
+                    .setTookUs(1000 * ms[Math.min(i, ms.length - 1)])
+                    .setRequestsPerSecond(requests)
+                    .setBytesPerSecond(mib << 20)
+                    .build())
             .toList();
     return new SlowDisks.Measured(UUID.randomUUID(), "", medium, samples, false);
   }

@@ -235,12 +235,11 @@ public abstract class KvStoreContract {
     List<String> expected = new ArrayList<>();
     model
         .tailMap(from, true)
-        .forEach(
-            (key, value) -> {
-              if (to == null || Arrays.compareUnsigned(key, to) < 0) {
-                expected.add(text(key) + "=" + text(value));
-              }
-            });
+        .forEach((key, value) -> {
+          if (to == null || Arrays.compareUnsigned(key, to) < 0) {
+            expected.add(text(key) + "=" + text(value));
+          }
+        });
     assertThat(pairs(reader, from, to)).isEqualTo(expected);
     assertThat(reader.get(from)).isEqualTo(model.get(from));
   }

@@ -311,12 +311,11 @@ final class AccountsFuzzTest {
           AdoptObjects.newBuilder().setSet(volume.record(LoggedVolume.NAME).getSets(0));
       List<Long> files =
           new ArrayList<>(
-              inodes(
-                  inode ->
-                      inode.isRegular()
-                          && !inode.isDead()
-                          && !inode.isSegment()
-                          && !inode.hasLayout()));
+              inodes(inode ->
+                  inode.isRegular()
+                      && !inode.isDead()
+                      && !inode.isSegment()
+                      && !inode.hasLayout()));
       files.removeIf(file -> random.nextInt(4) != 0);
       files.forEach(file -> Tree.ok(volume.log(volume.beginKeeping(file))));
       files.add(volume.reserve());

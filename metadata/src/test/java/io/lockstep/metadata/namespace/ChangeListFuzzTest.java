@@ -68,14 +68,13 @@ class ChangeListFuzzTest {
   @ParameterizedTest
   @EnumSource
   void mutantIsCaught(Mutant mutant) {
-    mutant.patch.assertCaughtBy(
-        () -> {
-          new ChangeListFuzzTest().bytesCountThoughTheAttributesStay();
-          new ChangeListFuzzTest().fileThatIsMovedOverAnotherNeedsNoCopy();
-          for (int seed = 0; seed < 60; seed++) {
-            run(seed);
-          }
-        });
+    mutant.patch.assertCaughtBy(() -> {
+      new ChangeListFuzzTest().bytesCountThoughTheAttributesStay();
+      new ChangeListFuzzTest().fileThatIsMovedOverAnotherNeedsNoCopy();
+      for (int seed = 0; seed < 60; seed++) {
+        run(seed);
+      }
+    });
   }
 
   private static void run(int seed) throws Outcome {
@@ -182,10 +181,9 @@ class ChangeListFuzzTest {
 
     assertThat(round.rows(Kind.ENTRIES, 0)).isEmpty();
     assertThat(round.rows(Kind.INODES, 0))
-        .anyMatch(
-            row ->
-                row.getBase().getAttributes().getInode() == file
-                    && row.getTarget().getAttributes().getInode() > base);
+        .anyMatch(row ->
+            row.getBase().getAttributes().getInode() == file
+                && row.getTarget().getAttributes().getInode() > base);
   }
 
   @Test

@@ -162,34 +162,32 @@ class CloningTest {
 
   @Test
   void cloneThatIsDeletedAtAnyStepLeavesNoRow() {
-    afterEachStep(
-        made -> {
-          ok(volume.retireVolume(made));
-          assertThat(volume.isCloning()).isFalse();
-          volume.removeVolume(made, 1);
-          Usage left = volume.read(state -> volume.namespace.usage(state, made));
-          assertThat(left).isEqualTo(Usage.NONE);
-          volume.audit();
-        });
+    afterEachStep(made -> {
+      ok(volume.retireVolume(made));
+      assertThat(volume.isCloning()).isFalse();
+      volume.removeVolume(made, 1);
+      Usage left = volume.read(state -> volume.namespace.usage(state, made));
+      assertThat(left).isEqualTo(Usage.NONE);
+      volume.audit();
+    });
   }
 
   /** Its replicas may have the only copy of what was written after the backup. */
   @Test
   void cloneInABackupEndsButIsNotDeleted() {
-    afterEachStep(
-        made -> {
-          boolean done = !volume.isCloning();
-          try (KvStore.Batch batch = volume.store.begin()) {
-            new Restoring(0, 0).apply(batch, volume.namespace);
-            batch.commit();
-          }
-          assertThat(volume.snapshots().getClones(0).getPhase())
-              .isEqualTo(done ? CloneRecord.Phase.DONE : CloneRecord.Phase.FAILED);
-          assertThat(volume.record("c").getState()).isEqualTo(done ? State.LIVE : State.CLONING);
-          assertThat(volume.beginClone("s", "d", 2).getMessage()).contains("comes from a backup");
-          ok(volume.retireVolume(made));
-          volume.removeVolume(made, ALL);
-          volume.audit();
-        });
+    afterEachStep(made -> {
+      boolean done = !volume.isCloning();
+      try (KvStore.Batch batch = volume.store.begin()) {
+        new Restoring(0, 0).apply(batch, volume.namespace);
+        batch.commit();
+      }
+      assertThat(volume.snapshots().getClones(0).getPhase())
+          .isEqualTo(done ? CloneRecord.Phase.DONE : CloneRecord.Phase.FAILED);
+      assertThat(volume.record("c").getState()).isEqualTo(done ? State.LIVE : State.CLONING);
+      assertThat(volume.beginClone("s", "d", 2).getMessage()).contains("comes from a backup");
+      ok(volume.retireVolume(made));
+      volume.removeVolume(made, ALL);
+      volume.audit();
+    });
   }
 }

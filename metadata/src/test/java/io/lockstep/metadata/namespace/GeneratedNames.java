@@ -74,17 +74,15 @@ public final class GeneratedNames {
     Attributes.Builder file = Inodes.empty(0, volume.getVolume(), FileType.REGULAR, now);
     file.setMode(0644).setSet(set).setSize(sizeBytes);
     InodeRecord.Builder row = InodeRecord.newBuilder().setFormat(KeyLayout.FORMAT);
-    fill(
-        (to, in, entry) ->
-            to.put(
-                KeyLayout.inode(entry.inode()),
-                row.setAttributes(file.setInode(entry.inode())).build().toByteArray()));
+    fill((to, in, entry) ->
+        to.put(
+            KeyLayout.inode(entry.inode()),
+            row.setAttributes(file.setInode(entry.inode())).build().toByteArray()));
     fill((to, in, entry) -> to.put(KeyLayout.name(in, entry.name()), entry.nameValue()));
     fill(
         (to, in, entry) -> to.put(KeyLayout.position(in, entry.position()), entry.positionValue()));
-    fill(
-        (to, in, entry) ->
-            to.put(KeyLayout.link(entry.inode(), in, entry.name()), KeyLayout.NOTHING));
+    fill((to, in, entry) ->
+        to.put(KeyLayout.link(entry.inode(), in, entry.name()), KeyLayout.NOTHING));
     fill((to, in, entry) -> to.put(KeyLayout.setIndex(set, entry.inode()), KeyLayout.NOTHING));
     long id = volume.getVolume();
     fill((to, in, entry) -> to.put(KeyLayout.volumeIndex(id, entry.inode()), KeyLayout.NOTHING));

@@ -300,11 +300,10 @@ final class LoggedVolume {
   }
 
   Map<String, List<Object>> manifest(long snapshot) {
-    return read(
-        state -> {
-          SnapshotView view = new SnapshotView(state, snapshots().getSnapshotsList(), snapshot);
-          return manifest(view, record(NAME), view::objectOf);
-        });
+    return read(state -> {
+      SnapshotView view = new SnapshotView(state, snapshots().getSnapshotsList(), snapshot);
+      return manifest(view, record(NAME), view::objectOf);
+    });
   }
 
   private Map<String, List<Object>> manifest(

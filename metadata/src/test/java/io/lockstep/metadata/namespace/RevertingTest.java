@@ -200,39 +200,37 @@ class RevertingTest {
   void backupOfAnyStepIsRestoredAsBeforeOrAfter() {
     Map<String, List<Object>> before = volume.manifest();
     Map<String, List<Object>> after = volume.manifest(snapshot);
-    afterEachStep(
-        () -> {
-          boolean copying = volume.snapshots().getRevert().getPhase() == Phase.COPYING;
-          int objects = volume.bytes.size();
-          try (KvStore.Batch batch = volume.store.begin()) {
-            new Restoring(0, 0).apply(batch, volume.namespace);
-            batch.commit();
-          }
-          assertThat(volume.manifest()).isEqualTo(copying ? before : after);
-          assertThat(volume.revert("s", 2).getMessage()).contains("comes from a backup");
-          volume.audit();
-          if (copying) {
-            assertThat(volume.bytes).as("copies are left for lost+found").hasSize(objects);
-          }
-        });
+    afterEachStep(() -> {
+      boolean copying = volume.snapshots().getRevert().getPhase() == Phase.COPYING;
+      int objects = volume.bytes.size();
+      try (KvStore.Batch batch = volume.store.begin()) {
+        new Restoring(0, 0).apply(batch, volume.namespace);
+        batch.commit();
+      }
+      assertThat(volume.manifest()).isEqualTo(copying ? before : after);
+      assertThat(volume.revert("s", 2).getMessage()).contains("comes from a backup");
+      volume.audit();
+      if (copying) {
+        assertThat(volume.bytes).as("copies are left for lost+found").hasSize(objects);
+      }
+    });
   }
 
   @Test
   void volumeThatIsDeletedAtAnyStepLeavesNoRow() {
-    afterEachStep(
-        () -> {
-          RetireVolume.Builder retire = RetireVolume.newBuilder().setVolume(volume.id);
-          ok(volume.log(entry().setRetireVolume(retire.setForce(true))));
-          RemoveVolume.Builder remove = RemoveVolume.newBuilder().setVolume(volume.id);
-          while (code(volume.log(entry().setRemoveVolume(remove))) == ErrorCode.BUSY) {
-            assertThat(volume.advance(volume.step(ALL))).isEmpty();
-          }
-          List<Byte> tables = new ArrayList<>();
-          try (KvStore.Snapshot state = volume.store.snapshot()) {
-            state.scan(
-                KeyLayout.inode(0), Keys.endOf(KeyLayout.KEPT), (key, value) -> tables.add(key[0]));
-          }
-          assertThat(tables).containsExactly(KeyLayout.COUNTER);
-        });
+    afterEachStep(() -> {
+      RetireVolume.Builder retire = RetireVolume.newBuilder().setVolume(volume.id);
+      ok(volume.log(entry().setRetireVolume(retire.setForce(true))));
+      RemoveVolume.Builder remove = RemoveVolume.newBuilder().setVolume(volume.id);
+      while (code(volume.log(entry().setRemoveVolume(remove))) == ErrorCode.BUSY) {
+        assertThat(volume.advance(volume.step(ALL))).isEmpty();
+      }
+      List<Byte> tables = new ArrayList<>();
+      try (KvStore.Snapshot state = volume.store.snapshot()) {
+        state.scan(
+            KeyLayout.inode(0), Keys.endOf(KeyLayout.KEPT), (key, value) -> tables.add(key[0]));
+      }
+      assertThat(tables).containsExactly(KeyLayout.COUNTER);
+    });
   }
 }

@@ -51,9 +51,8 @@ class SnapshotDiffFuzzTest {
       List<String> expected =
           Stream.concat(before.keySet().stream(), after.keySet().stream())
               .distinct()
-              .flatMap(
-                  path ->
-                      change(path, before.getOrDefault(path, NONE), after.getOrDefault(path, NONE)))
+              .flatMap(path ->
+                  change(path, before.getOrDefault(path, NONE), after.getOrDefault(path, NONE)))
               .toList();
       DiffCursor cursor =
           new DiffCursor(
@@ -99,11 +98,10 @@ class SnapshotDiffFuzzTest {
     long from = volume.snapshot("from");
     volume.write(changed, 2);
     DiffSnapshotsReply page =
-        volume.read(
-            state ->
-                new SnapshotDiff(
-                        state, volume.snapshots().getSnapshotsList(), from, SnapshotDiff.PRESENT)
-                    .page(DiffSnapshots.getDefaultInstance(), 3));
+        volume.read(state ->
+            new SnapshotDiff(
+                    state, volume.snapshots().getSnapshotsList(), from, SnapshotDiff.PRESENT)
+                .page(DiffSnapshots.getDefaultInstance(), 3));
     assertThat(page.getRowsList()).hasSize(1);
     assertThat(page.getCursor().isEmpty()).isTrue();
   }

@@ -77,14 +77,13 @@ final class Tree {
       if (reply.getCode() != 0) {
         assertThat(overlay.changeCount()).as("changes of a refused request").isZero();
       }
-      overlay.forEachChange(
-          (key, value) -> {
-            if (value == null) {
-              batch.delete(key);
-            } else {
-              batch.put(key, value);
-            }
-          });
+      overlay.forEachChange((key, value) -> {
+        if (value == null) {
+          batch.delete(key);
+        } else {
+          batch.put(key, value);
+        }
+      });
       batch.commit();
       return reply;
     }

@@ -92,11 +92,10 @@ class VolumeInodesTest {
 
   private List<ByteString> keys(byte table) {
     List<ByteString> keys = new ArrayList<>();
-    return volume.read(
-        state -> {
-          state.scan(Keys.of(table), (key, value) -> keys.add(ByteString.copyFrom(key)));
-          return keys;
-        });
+    return volume.read(state -> {
+      state.scan(Keys.of(table), (key, value) -> keys.add(ByteString.copyFrom(key)));
+      return keys;
+    });
   }
 
   private int entriesBeside(int othersPerFile) {

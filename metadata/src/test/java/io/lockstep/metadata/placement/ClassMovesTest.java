@@ -170,10 +170,8 @@ class ClassMovesTest {
       patch.assertCaughtBy(() -> new ClassMovesTest().repairBorrowsAndMovesBack());
     }
     Patch.of(Planner.class, lacksCopy, "return true;")
-        .assertCaughtBy(
-            () ->
-                new ClassMovesTest()
-                    .drainBorrowsNothingThoughAnotherDiskRebootsAndASuccessorIsNamed());
+        .assertCaughtBy(() ->
+            new ClassMovesTest().drainBorrowsNothingThoughAnotherDiskRebootsAndASuccessorIsNamed());
     Patch.of(Planner.class, "!onlyLacksRoom(set, daemon)", "true")
         .assertCaughtBy(() -> new ClassMovesTest().replicaOnAFullDiskWaitsForRoomInItsClass());
     Patch.of(Layout.class, "!set.belongsOn(disk.place())", "false")

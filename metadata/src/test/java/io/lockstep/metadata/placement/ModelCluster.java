@@ -234,11 +234,9 @@ final class ModelCluster {
 
   List<PlacedSet> placed() {
     List<PlacedSet> placed = new ArrayList<>();
-    sets.forEach(
-        (set, members) ->
-            placed.add(
-                new PlacedSet(
-                    new SetConfig(set, 1, 2, true, members), wanted, pinned, wantedClass)));
+    sets.forEach((set, members) ->
+        placed.add(
+            new PlacedSet(new SetConfig(set, 1, 2, true, members), wanted, pinned, wantedClass)));
     return placed;
   }
 
@@ -259,19 +257,18 @@ final class ModelCluster {
 
   private Disk disk(Node node) {
     Map<Long, Disk.Replica> replicas = new HashMap<>();
-    node.replicas.forEach(
-        (set, size) ->
-            replicas.put(
-                set,
-                new Disk.Replica(
-                    1,
-                    size,
-                    node.lost,
-                    false,
-                    node.incomplete,
-                    node.scrubbed(set),
-                    1,
-                    Math.min(size, commonBytes))));
+    node.replicas.forEach((set, size) ->
+        replicas.put(
+            set,
+            new Disk.Replica(
+                1,
+                size,
+                node.lost,
+                false,
+                node.incomplete,
+                node.scrubbed(set),
+                1,
+                Math.min(size, commonBytes))));
     long used = used(node);
     PlacementRules.Place place =
         new PlacementRules.Place(

@@ -192,12 +192,8 @@ class PlannerTest {
   private void assertZonesOfEachSet(int count) {
     assertWhole();
     assertThat(cluster.sets.keySet())
-        .map(
-            set ->
-                cluster.holders(set).stream()
-                    .map(i -> cluster.nodes.get(i).zone)
-                    .distinct()
-                    .count())
+        .map(set ->
+            cluster.holders(set).stream().map(i -> cluster.nodes.get(i).zone).distinct().count())
         .containsOnly((long) count);
   }
 

@@ -189,14 +189,12 @@ class CheckpointInstallTest {
   /** CubeFS before its fix: the store is closed before the snapshot comes. */
   @Test
   void closingEarlyIsCaught() {
-    assertThatThrownBy(
-            () ->
-                installAndReadAtEveryStep(
-                    step -> {
-                      if (step == Step.OPENED) {
-                        follower.generations.writable().close();
-                      }
-                    }))
+    assertThatThrownBy(() ->
+            installAndReadAtEveryStep(step -> {
+              if (step == Step.OPENED) {
+                follower.generations.writable().close();
+              }
+            }))
         .isInstanceOf(Check.BrokenInvariant.class)
         .hasMessageContaining("is closed");
   }
@@ -204,14 +202,12 @@ class CheckpointInstallTest {
   /** CubeFS after its fix: the open store is emptied, and filled again. */
   @Test
   void clearingInPlaceIsCaught() {
-    assertThatThrownBy(
-            () ->
-                installAndReadAtEveryStep(
-                    step -> {
-                      if (step == Step.PULLED) {
-                        clear(follower.generations.writable());
-                      }
-                    }))
+    assertThatThrownBy(() ->
+            installAndReadAtEveryStep(step -> {
+              if (step == Step.PULLED) {
+                clear(follower.generations.writable());
+              }
+            }))
         .isInstanceOf(AssertionError.class);
   }
 

@@ -320,15 +320,13 @@ class GrowingGroupTest {
     for (String name : moved.keySet()) {
       start(name, moved.get(name), List.copyOf(moved.values()));
     }
-    moved.forEach(
-        (name, address) ->
-            Await.until(
-                "the new address is logged",
-                () -> {
-                  first =
-                      masters.values().stream().filter(MasterRaft::leads).findAny().orElse(null);
-                  return first != null && Replies.isOk(join(name, address).get());
-                }));
+    moved.forEach((name, address) ->
+        Await.until(
+            "the new address is logged",
+            () -> {
+              first = masters.values().stream().filter(MasterRaft::leads).findAny().orElse(null);
+              return first != null && Replies.isOk(join(name, address).get());
+            }));
 
     Await.untilAsserted(
         "m1 has stored the new addresses",

@@ -43,9 +43,8 @@ class LogRulesTest {
   private static ListMastersReply runs(String name, long applied) {
     ListMastersReply.Builder reply =
         ListMastersReply.newBuilder().setSelf(name).setApplied(applied).setLogEnd(applied);
-    VOTERS.forEach(
-        each ->
-            reply.addMastersBuilder().setMaster(each).setVotes(true).setLeads(each.equals("b")));
+    VOTERS.forEach(each ->
+        reply.addMastersBuilder().setMaster(each).setVotes(true).setLeads(each.equals("b")));
     return reply.build();
   }
 
@@ -310,13 +309,12 @@ class LogRulesTest {
       })
   void mutantIsCaught(String type, String right, String wrong) {
     Patch.of("io.lockstep.metadata.raft." + type, right, wrong)
-        .assertCaughtBy(
-            () -> {
-              LogRulesTest test = new LogRulesTest();
-              test.logIsKeptUntilAMajorityHasAllOfTheLeader();
-              test.tornLogVotesOnlyIfAllAnswerAndTooFewAreAhead();
-              test.tornLogDoesNotWaitForALongerOneThatIsGivenUp();
-              test.damageThatRatisWouldBelieveIsFound();
-            });
+        .assertCaughtBy(() -> {
+          LogRulesTest test = new LogRulesTest();
+          test.logIsKeptUntilAMajorityHasAllOfTheLeader();
+          test.tornLogVotesOnlyIfAllAnswerAndTooFewAreAhead();
+          test.tornLogDoesNotWaitForALongerOneThatIsGivenUp();
+          test.damageThatRatisWouldBelieveIsFound();
+        });
   }
 }

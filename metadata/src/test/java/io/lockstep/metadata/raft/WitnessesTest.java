@@ -137,11 +137,10 @@ class WitnessesTest {
       })
   void mutantIsCaught(String type, String piece, String replacement) {
     Patch.of("io.lockstep.metadata." + type, piece, replacement)
-        .assertCaughtBy(
-            () -> {
-              new WitnessesTest().candidateMustHaveTheSeenEntryButNeedNotHaveExecutedIt();
-              new WitnessesTest().oldCopyStaysOldWhenItOvertakesTheTrueLog();
-              new WitnessesTest().restoredLogOutranksTheFormerOne();
-            });
+        .assertCaughtBy(() -> {
+          new WitnessesTest().candidateMustHaveTheSeenEntryButNeedNotHaveExecutedIt();
+          new WitnessesTest().oldCopyStaysOldWhenItOvertakesTheTrueLog();
+          new WitnessesTest().restoredLogOutranksTheFormerOne();
+        });
   }
 }

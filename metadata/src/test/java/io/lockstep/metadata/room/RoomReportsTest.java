@@ -47,9 +47,8 @@ class RoomReportsTest {
   @Test
   void refusingForAMinorityIsCaught() {
     Patch.of("io.lockstep.metadata.room.RoomReports", " && 2 * roomy <= voters.size()", "")
-        .assertCaughtBy(
-            () ->
-                new RoomReportsTest()
-                    .roomIsLackingIfTheLogNeedsAMasterThatIsShort("short roomy roomy", false));
+        .assertCaughtBy(() ->
+            new RoomReportsTest()
+                .roomIsLackingIfTheLogNeedsAMasterThatIsShort("short roomy roomy", false));
   }
 }

@@ -363,11 +363,10 @@ class CertificatesTest {
   private void onlyItsMountGetsTheRecallsOf(long session, Holder mount) {
     List<Long> named = new ArrayList<>();
     RequestHandler gate =
-        master.server.confining(
-            (request, payload, responder) -> {
-              named.add(request.getSession());
-              responder.ok();
-            });
+        master.server.confining((request, payload, responder) -> {
+          named.add(request.getSession());
+          responder.ok();
+        });
     PeerIdentity neighbour =
         peer(new Holder(mount.name(), List.of(new Grant(Role.CLIENT, "999", false))), Role.CLIENT);
     Request.Builder asked =

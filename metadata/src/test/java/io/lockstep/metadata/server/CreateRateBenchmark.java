@@ -31,12 +31,11 @@ class CreateRateBenchmark {
         master.createVolume("demo", 3);
         SessionReply session = master.openSession("demo");
         Thread renewals =
-            new Thread(
-                () -> {
-                  while (Replies.isOk(master.renew(session.getSession()))) {
-                    LockSupport.parkNanos(300_000_000L);
-                  }
-                });
+            new Thread(() -> {
+              while (Replies.isOk(master.renew(session.getSession()))) {
+                LockSupport.parkNanos(300_000_000L);
+              }
+            });
         renewals.setDaemon(true);
         renewals.start();
         run(master, session, "warm", 16, 4);
@@ -58,18 +57,16 @@ class CreateRateBenchmark {
     for (int t = 0; t < threads; t++) {
       int me = t;
       Thread thread =
-          new Thread(
-              () -> {
-                while (System.nanoTime() < end) {
-                  String file = name + "-" + me + "-" + done[me]++;
-                  assertThat(
-                          Replies.isOk(
-                              master.call(
-                                  master.create(
-                                      session.getSession(), session.getRoot(), file, false))))
-                      .isTrue();
-                }
-              });
+          new Thread(() -> {
+            while (System.nanoTime() < end) {
+              String file = name + "-" + me + "-" + done[me]++;
+              assertThat(
+                      Replies.isOk(
+                          master.call(
+                              master.create(session.getSession(), session.getRoot(), file, false))))
+                  .isTrue();
+            }
+          });
       running.add(thread);
       thread.start();
     }

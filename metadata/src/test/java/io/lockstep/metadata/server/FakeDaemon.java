@@ -370,17 +370,16 @@ final class FakeDaemon implements Peer {
         .getOrDefault(list.getSet(), new TreeMap<>())
         .tailMap(list.getCursor(), false)
         .values()
-        .forEach(
-            object -> {
-              boolean pending =
-                  object.getPendingList().stream()
-                      .anyMatch(mark -> mark.getMember() == list.getForMember());
-              if (object.getDirty()
-                  || object.getHalfRepaired()
-                  || (list.getForMember() != 0 && pending)) {
-                marks.addObjects(object);
-              }
-            });
+        .forEach(object -> {
+          boolean pending =
+              object.getPendingList().stream()
+                  .anyMatch(mark -> mark.getMember() == list.getForMember());
+          if (object.getDirty()
+              || object.getHalfRepaired()
+              || (list.getForMember() != 0 && pending)) {
+            marks.addObjects(object);
+          }
+        });
     return Reply.newBuilder().setListMarks(marks).build();
   }
 

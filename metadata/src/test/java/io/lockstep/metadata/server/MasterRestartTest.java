@@ -149,14 +149,13 @@ class MasterRestartTest {
   void directoryInUseIsRefused() throws Exception {
     try (MasterFixture master = new MasterFixture(directory, 0)) {
       assertThat(master.server.cluster()).isNotZero();
-      assertThatThrownBy(
-              () ->
-                  new MetadataServer(
-                      MetadataServerOptions.single(directory, 0, "test"),
-                      address -> null,
-                      new FakeLockd(),
-                      SystemClock.INSTANCE,
-                      (agent, cause) -> {}))
+      assertThatThrownBy(() ->
+              new MetadataServer(
+                  MetadataServerOptions.single(directory, 0, "test"),
+                  address -> null,
+                  new FakeLockd(),
+                  SystemClock.INSTANCE,
+                  (agent, cause) -> {}))
           .hasMessageContaining("in use by another process");
     }
   }

@@ -108,12 +108,11 @@ abstract class MasterRig {
     for (FakeDaemon daemon : daemons) {
       if (!daemon.isAway()) {
         send(daemon.heartbeat())
-            .thenAccept(
-                reply -> {
-                  if (reply.getDaemonHeartbeat().getRegister()) {
-                    send(daemon.registration());
-                  }
-                });
+            .thenAccept(reply -> {
+              if (reply.getDaemonHeartbeat().getRegister()) {
+                send(daemon.registration());
+              }
+            });
       }
     }
   }

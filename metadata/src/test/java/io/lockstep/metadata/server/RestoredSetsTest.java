@@ -50,11 +50,10 @@ class RestoredSetsTest {
       }
       Await.until("the set opens", () -> Convert.config(master.set("demo")).open());
       assertThat(master.daemons)
-          .extracting(
-              daemon ->
-                  daemon.requests(Request.BodyCase.LIST_OBJECTS).stream()
-                      .map(list -> list.getListObjects().getCursor())
-                      .toList())
+          .extracting(daemon ->
+              daemon.requests(Request.BodyCase.LIST_OBJECTS).stream()
+                  .map(list -> list.getListObjects().getCursor())
+                  .toList())
           .containsOnly(List.of(0L, 77L, 77L));
     }
   }

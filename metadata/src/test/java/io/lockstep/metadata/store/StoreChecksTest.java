@@ -57,11 +57,8 @@ class StoreChecksTest {
             "Too many open files",
             "Unknown error 524")) {
       assertThat(verdicts(error))
-          .allSatisfy(
-              verdict ->
-                  assertThat(verdict)
-                      .isNotInstanceOf(MasterDamage.class)
-                      .hasMessageContaining(error));
+          .allSatisfy(verdict ->
+              assertThat(verdict).isNotInstanceOf(MasterDamage.class).hasMessageContaining(error));
     }
   }
 

@@ -42,10 +42,8 @@ public final class BlockCount {
     repeated |=
         context.getEpoch() != first.getEpoch() || !context.getToken().equals(first.getToken());
     ObjectContext.Builder asking = context.toBuilder();
-    asked.forEach(
-        range ->
-            asking.addCounted(
-                ByteRange.newBuilder().setOffset(range.offset()).setEnd(range.end())));
+    asked.forEach(range ->
+        asking.addCounted(ByteRange.newBuilder().setOffset(range.offset()).setEnd(range.end())));
     return asking.build();
   }
 

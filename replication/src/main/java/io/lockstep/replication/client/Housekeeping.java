@@ -72,19 +72,18 @@ final class Housekeeping {
   private void makeRoom() {
     makingRoom = false;
     long leftNs = session.leaseLeftNs();
-    table.forEach(
-        (file, open) -> {
-          if (!file.isIdle()) {
-            return;
-          }
-          if (!open) {
-            sweep(file, false, leftNs);
-          } else if (file.unsyncedEpoch() != 0) {
-            engine.writtenSoFar.maybeSyncIdle(file);
-          } else if (opened.tryRest(file.buffer().inode())) {
-            engine.writtenSoFar.onForgotten(file);
-          }
-        });
+    table.forEach((file, open) -> {
+      if (!file.isIdle()) {
+        return;
+      }
+      if (!open) {
+        sweep(file, false, leftNs);
+      } else if (file.unsyncedEpoch() != 0) {
+        engine.writtenSoFar.maybeSyncIdle(file);
+      } else if (opened.tryRest(file.buffer().inode())) {
+        engine.writtenSoFar.onForgotten(file);
+      }
+    });
     IdleLease.endBeyond(heldLeases(), opened.activeWanted());
   }
 
@@ -120,19 +119,18 @@ final class Housekeeping {
   /** By a caller's thread. Hurries all post-ops and held times. Returns whether none is left. */
   boolean tryFinishCycles() {
     CompletableFuture<Boolean> idle = new CompletableFuture<>();
-    session.run(
-        () -> {
-          engine.writes.postOps().onTick(true);
-          if (engine.writes.postOps().isIdle()) {
-            // A time that was set without a write has no post-op.
-            table.files().stream()
-                .filter(file -> file.buffer().timesNeedMaster() && !file.isUnleased())
-                .forEach(file -> file.syncTimes(code -> {}));
-          }
-          idle.complete(
-              engine.writes.postOps().isIdle()
-                  && table.files().stream().noneMatch(file -> file.lease().hasOperations()));
-        });
+    session.run(() -> {
+      engine.writes.postOps().onTick(true);
+      if (engine.writes.postOps().isIdle()) {
+        // A time that was set without a write has no post-op.
+        table.files().stream()
+            .filter(file -> file.buffer().timesNeedMaster() && !file.isUnleased())
+            .forEach(file -> file.syncTimes(code -> {}));
+      }
+      idle.complete(
+          engine.writes.postOps().isIdle()
+              && table.files().stream().noneMatch(file -> file.lease().hasOperations()));
+    });
     return session.waits().await(idle, 10 * CLOSE_STEP_NS) && idle.join();
   }
 

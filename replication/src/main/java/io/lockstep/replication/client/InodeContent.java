@@ -428,16 +428,15 @@ final class InodeContent implements FileContent {
   @Override
   public void maybeBeginWriting() throws Outcome {
     CompletableFuture<Void> asked = new CompletableFuture<>();
-    session.run(
-        () -> {
-          if (session.options().writeback()
-              && session.isLeaseValid()
-              && file.owner().isMount()
-              && !file.isUnleased()) {
-            file.writeBack().maybeOpen();
-          }
-          asked.complete(null);
-        });
+    session.run(() -> {
+      if (session.options().writeback()
+          && session.isLeaseValid()
+          && file.owner().isMount()
+          && !file.isUnleased()) {
+        file.writeBack().maybeOpen();
+      }
+      asked.complete(null);
+    });
     session.await(asked);
   }
 
@@ -520,10 +519,9 @@ final class InodeContent implements FileContent {
     throwLoss(descriptor);
     long upTo = file.buffer().lastWrite();
     CompletableFuture<Boolean> received = new CompletableFuture<>();
-    session.run(
-        () ->
-            file.writeBack()
-                .flush(upTo, () -> pieces.flush(() -> received.complete(losses() == losses))));
+    session.run(() ->
+        file.writeBack()
+            .flush(upTo, () -> pieces.flush(() -> received.complete(losses() == losses))));
     return received;
   }
 
@@ -607,12 +605,11 @@ final class InodeContent implements FileContent {
   @Override
   public void inheritUnsynced(long epoch) throws Outcome {
     CompletableFuture<Void> taken = new CompletableFuture<>();
-    session.run(
-        () -> {
-          pieces.inheritUnsynced(epoch);
-          taken.complete(null);
-          syncInherited(SYNC_TRIES_MAX);
-        });
+    session.run(() -> {
+      pieces.inheritUnsynced(epoch);
+      taken.complete(null);
+      syncInherited(SYNC_TRIES_MAX);
+    });
     session.await(taken);
   }
 

@@ -115,20 +115,19 @@ record LeasePushes(
         file.onArrived();
       }
       // If the master is not told, the lease ends unclean, and lockd answers after settling.
-      file.tellMaster(
-          told -> {
-            file.lease().demand().onAnswered();
-            if (told) {
-              reply.run();
-            } else if (!file.lease().knows(own(file, query.getLease()))) {
-              // This mount has dropped the grant, so nothing else would end that lease.
-              onRecall(
-                  RecallLease.newBuilder()
-                      .setInode(query.getInode())
-                      .setLease(query.getLease())
-                      .build());
-            }
-          });
+      file.tellMaster(told -> {
+        file.lease().demand().onAnswered();
+        if (told) {
+          reply.run();
+        } else if (!file.lease().knows(own(file, query.getLease()))) {
+          // This mount has dropped the grant, so nothing else would end that lease.
+          onRecall(
+              RecallLease.newBuilder()
+                  .setInode(query.getInode())
+                  .setLease(query.getLease())
+                  .build());
+        }
+      });
     }
   }
 

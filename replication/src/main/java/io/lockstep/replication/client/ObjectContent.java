@@ -289,14 +289,13 @@ final class ObjectContent implements Piece, Allocation.Content {
   @Override
   public <T> T perform(LockOp<T> op) throws Outcome {
     file.awaitFirstLease();
-    session.run(
-        () -> {
-          if (owner == null) {
-            file.lease().arrive(op);
-          } else {
-            owner.accept(op);
-          }
-        });
+    session.run(() -> {
+      if (owner == null) {
+        file.lease().arrive(op);
+      } else {
+        owner.accept(op);
+      }
+    });
     try {
       return session.await(op.result);
     } finally {

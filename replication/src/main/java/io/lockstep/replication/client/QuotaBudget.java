@@ -216,10 +216,8 @@ final class QuotaBudget {
 
   private CompletableFuture<Boolean> beginReport(FileWrites file) {
     CompletableFuture<Boolean> told = new CompletableFuture<>();
-    session.run(
-        () ->
-            file.writeBack()
-                .flush(file.buffer().lastWrite(), () -> file.tellMaster(told::complete)));
+    session.run(() ->
+        file.writeBack().flush(file.buffer().lastWrite(), () -> file.tellMaster(told::complete)));
     return told;
   }
 

@@ -446,12 +446,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    * agent.
    */
   public void dump(Consumer<DumpLocksReply.Builder> onDump) {
-    session.run(
-        () -> {
-          DumpLocksReply.Builder dump =
-              DumpLocksReply.newBuilder().addAllRows(table.rows(opened::descriptors));
-          onDump.accept(dump.putAllCounters(counters()));
-        });
+    session.run(() -> {
+      DumpLocksReply.Builder dump =
+          DumpLocksReply.newBuilder().addAllRows(table.rows(opened::descriptors));
+      onDump.accept(dump.putAllCounters(counters()));
+    });
   }
 
   // ---- session
@@ -537,25 +536,24 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
 
   @Override
   public void onPush(Push push) {
-    session.run(
-        () -> {
-          switch (push.getBodyCase()) {
-            case RECALL_LEASE -> pushes.onRecall(push.getRecallLease());
-            case QUERY_LEASE -> pushes.onQuery(push.getQueryLease());
-            case RELEASE_CLOSED -> pushes.onReleaseClosed(push.getReleaseClosed());
-            case LEASE_CLEARED -> pushes.onCleared(push.getLeaseCleared());
-            case QUOTA_ROOM -> quota.onRoom(push.getQuotaRoom());
-            case SET_CONFIG -> engine.members.configs().learn(push.getSetConfig());
-            case LOCK_SETTLED,
-                LOCKS_LOST,
-                RECALL_LOCKS,
-                RECALL_NAMES,
-                RECALL_DELEGATION,
-                LEAD_ENDED,
-                BUSY,
-                BODY_NOT_SET -> {}
-          }
-        });
+    session.run(() -> {
+      switch (push.getBodyCase()) {
+        case RECALL_LEASE -> pushes.onRecall(push.getRecallLease());
+        case QUERY_LEASE -> pushes.onQuery(push.getQueryLease());
+        case RELEASE_CLOSED -> pushes.onReleaseClosed(push.getReleaseClosed());
+        case LEASE_CLEARED -> pushes.onCleared(push.getLeaseCleared());
+        case QUOTA_ROOM -> quota.onRoom(push.getQuotaRoom());
+        case SET_CONFIG -> engine.members.configs().learn(push.getSetConfig());
+        case LOCK_SETTLED,
+            LOCKS_LOST,
+            RECALL_LOCKS,
+            RECALL_NAMES,
+            RECALL_DELEGATION,
+            LEAD_ENDED,
+            BUSY,
+            BODY_NOT_SET -> {}
+      }
+    });
   }
 
   /** By any thread. Whether the volume has a limit of bytes, or limits for accounts. */
@@ -590,12 +588,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private void onConfigChanged(long set) {
     SetConfig config = engine.members.configs().view(set).config();
     files()
-        .forEach(
-            file -> {
-              if (file.lease().file().set() == set) {
-                file.onConfigChanged(config);
-              }
-            });
+        .forEach(file -> {
+          if (file.lease().file().set() == set) {
+            file.onConfigChanged(config);
+          }
+        });
     table.onReopenings(engine.members.configs().reopenings());
     housekeeping.sweepKeptLeases();
   }

@@ -39,25 +39,24 @@ final class SessionChanges {
   /** By any thread. */
   void onRenewed(long sentNs, long lockdTerm, List<SetEpoch> epochs) {
     boolean extended = session.onRenewed(sentNs, lockdTerm);
-    session.run(
-        () -> {
-          if (!extended) {
-            rides.end();
-            // A renewal alone revives no lease that has passed its deadline (P5).
-            leases().forEach(FileLease::onExpired);
-            session.beginAnew(sentNs);
-          }
-          learnEpochs(epochs);
-          if (lockdTerm != term) {
-            term = lockdTerm;
-            rides.end();
-          }
-          if (!extended && session.keepsWork()) {
-            engine.leases.report(lockdTerm, this::leases);
-          } else {
-            engine.leases.onTerm(lockdTerm, this::leases);
-          }
-        });
+    session.run(() -> {
+      if (!extended) {
+        rides.end();
+        // A renewal alone revives no lease that has passed its deadline (P5).
+        leases().forEach(FileLease::onExpired);
+        session.beginAnew(sentNs);
+      }
+      learnEpochs(epochs);
+      if (lockdTerm != term) {
+        term = lockdTerm;
+        rides.end();
+      }
+      if (!extended && session.keepsWork()) {
+        engine.leases.report(lockdTerm, this::leases);
+      } else {
+        engine.leases.onTerm(lockdTerm, this::leases);
+      }
+    });
   }
 
   private void learnEpochs(List<SetEpoch> epochs) {

@@ -294,11 +294,10 @@ public final class FileLease implements LeaseChannel.Holder {
   /** The same for any kind. A read does not become an owner itself. */
   public void arriveUnder(LockOp<?> owner, LockEffect.Start started, LockOp<?> op) {
     if (op.kind == Kind.READ) {
-      suspension.afterPause(
-          () -> {
-            pages.begins(op);
-            op.start(started);
-          });
+      suspension.afterPause(() -> {
+        pages.begins(op);
+        op.start(started);
+      });
     } else {
       arriveUnder(owner, op);
     }
@@ -414,24 +413,22 @@ public final class FileLease implements LeaseChannel.Holder {
 
   @Override
   public void onGranted(long lease, LeaseGrant grant) {
-    event(
-        () -> {
-          boolean awaited = isAsked(lease);
-          List<LockEffect> effects =
-              lock.onGranted(lease, Convert.token(grant.getToken()), grant.getEpoch());
-          if (awaited) {
-            busy.onGranted();
-            event(
-                () -> {
-                  busy.afterGrant();
-                  return List.of();
-                });
-            grantedEpoch = grant.getEpoch();
-            user.onGranted(grant.getAttributes(), lock.token(), lock.held() == Mode.EXCLUSIVE);
-            suspension.onGranted(lease, lock.held(), grant);
-          }
-          return effects;
+    event(() -> {
+      boolean awaited = isAsked(lease);
+      List<LockEffect> effects =
+          lock.onGranted(lease, Convert.token(grant.getToken()), grant.getEpoch());
+      if (awaited) {
+        busy.onGranted();
+        event(() -> {
+          busy.afterGrant();
+          return List.of();
         });
+        grantedEpoch = grant.getEpoch();
+        user.onGranted(grant.getAttributes(), lock.token(), lock.held() == Mode.EXCLUSIVE);
+        suspension.onGranted(lease, lock.held(), grant);
+      }
+      return effects;
+    });
     maybeLetBrokenGo();
   }
 
@@ -440,14 +437,13 @@ public final class FileLease implements LeaseChannel.Holder {
     if (!lock.mayRide(lease) || isBroken(grant.getEpoch())) {
       return false;
     }
-    event(
-        () -> {
-          Token token = Convert.token(grant.getToken());
-          grantedEpoch = grant.getEpoch();
-          user.onGranted(grant.getAttributes(), token, mode == Mode.EXCLUSIVE);
-          suspension.onGranted(lease, mode, grant);
-          return lock.onRidden(lease, mode, token, grant.getEpoch());
-        });
+    event(() -> {
+      Token token = Convert.token(grant.getToken());
+      grantedEpoch = grant.getEpoch();
+      user.onGranted(grant.getAttributes(), token, mode == Mode.EXCLUSIVE);
+      suspension.onGranted(lease, mode, grant);
+      return lock.onRidden(lease, mode, token, grant.getEpoch());
+    });
     return true;
   }
 
@@ -773,15 +769,14 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   private void release(LockEffect.SendRelease release) {
-    user.tellMaster(
-        told -> {
-          if (endsOwnership(release.lease())) {
-            user.onOwnershipEnds();
-          }
-          unreleased = 0;
-          suspension.onReleaseSent(release.lease());
-          lockd.release(this, suspension.toLockd(release.lease()), release.clean() && told);
-        });
+    user.tellMaster(told -> {
+      if (endsOwnership(release.lease())) {
+        user.onOwnershipEnds();
+      }
+      unreleased = 0;
+      suspension.onReleaseSent(release.lease());
+      lockd.release(this, suspension.toLockd(release.lease()), release.clean() && told);
+    });
   }
 
   private final class Events implements LeaseOutages.Owner {

@@ -251,25 +251,23 @@ public final class KeptLease implements Pausable {
   /** A slow member answers the probe only after the change, and needs no new token. */
   @Override
   public void onUnanswered(BooleanSupplier stillUnanswered) {
-    probe(
-        () ->
-            session.schedule(
-                session.times().memberCallNs(),
-                () -> {
-                  if (stillUnanswered.getAsBoolean()) {
-                    giveWay();
-                  }
-                }));
+    probe(() ->
+        session.schedule(
+            session.times().memberCallNs(),
+            () -> {
+              if (stillUnanswered.getAsBoolean()) {
+                giveWay();
+              }
+            }));
   }
 
   private void probe(Runnable then) {
     if (!probing) {
       probing = true;
-      work.probe(
-          () -> {
-            probing = false;
-            then.run();
-          });
+      work.probe(() -> {
+        probing = false;
+        then.run();
+      });
     }
   }
 

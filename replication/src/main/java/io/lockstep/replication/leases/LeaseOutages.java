@@ -121,17 +121,16 @@ final class LeaseOutages implements KeptLease.Operations {
     if (!suspension.isHolding()) {
       return;
     }
-    owner.run(
-        () -> {
-          ops.unspareRunning();
-          suspension.onLost();
-          for (LockEffect.Start start : ops.takeUnstarted()) {
-            LockOp<?> op = ops.get(start.tx());
-            owner.run(() -> lock.onDone(op.tx, Result.OK));
-            owner.run(() -> lock.onArrive(op.tx, op.kind, op.range));
-          }
-          return List.of();
-        });
+    owner.run(() -> {
+      ops.unspareRunning();
+      suspension.onLost();
+      for (LockEffect.Start start : ops.takeUnstarted()) {
+        LockOp<?> op = ops.get(start.tx());
+        owner.run(() -> lock.onDone(op.tx, Result.OK));
+        owner.run(() -> lock.onArrive(op.tx, op.kind, op.range));
+      }
+      return List.of();
+    });
   }
 
   @Override
@@ -147,11 +146,10 @@ final class LeaseOutages implements KeptLease.Operations {
   @Override
   public void onSuspended() {
     ops.spareRunning();
-    owner.run(
-        () -> {
-          ops.interruptReads();
-          return List.of();
-        });
+    owner.run(() -> {
+      ops.interruptReads();
+      return List.of();
+    });
   }
 
   @Override
@@ -160,13 +158,12 @@ final class LeaseOutages implements KeptLease.Operations {
     demand.onResumed();
     ops.unspareRunning();
     owner.onResumed(epoch);
-    owner.run(
-        () -> {
-          List<LockEffect> effects = new ArrayList<>(ops.takeUnstarted());
-          if (lock.state() == State.DRAINING) {
-            effects.add(new LockEffect.WriteBack(lock.heldLease()));
-          }
-          return effects;
-        });
+    owner.run(() -> {
+      List<LockEffect> effects = new ArrayList<>(ops.takeUnstarted());
+      if (lock.state() == State.DRAINING) {
+        effects.add(new LockEffect.WriteBack(lock.heldLease()));
+      }
+      return effects;
+    });
   }
 }

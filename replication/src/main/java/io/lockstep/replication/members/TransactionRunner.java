@@ -150,10 +150,8 @@ public final class TransactionRunner {
     return ofSet != set || isPaused()
         ? 0
         : unansweredNs.entrySet().stream()
-            .mapToLong(
-                each ->
-                    Math.min(
-                        nowNs - each.getValue(), members.sinceBusyNs(routes.get(each.getKey()))))
+            .mapToLong(each ->
+                Math.min(nowNs - each.getValue(), members.sinceBusyNs(routes.get(each.getKey()))))
             .max()
             .orElse(0);
   }
@@ -331,12 +329,11 @@ public final class TransactionRunner {
     long callNs = session.times().memberCallNs();
     SetView view = configs.view(set);
     return unansweredNs.keySet().stream()
-        .mapToLong(
-            member ->
-                callNs
-                    - Math.min(
-                        members.sinceProgressNs(view, member, roundSentNs).orElse(callNs),
-                        members.sinceBusyNs(routes.get(member))))
+        .mapToLong(member ->
+            callNs
+                - Math.min(
+                    members.sinceProgressNs(view, member, roundSentNs).orElse(callNs),
+                    members.sinceBusyNs(routes.get(member))))
         .min()
         .orElse(0);
   }

@@ -120,11 +120,10 @@ final class WriteBundler {
         },
         reply -> {
           call.payload.release();
-          session.run(
-              () -> {
-                relays.onUsed(staging, member);
-                call.onReply.accept(reply);
-              });
+          session.run(() -> {
+            relays.onUsed(staging, member);
+            call.onReply.accept(reply);
+          });
         });
     return route;
   }

@@ -330,16 +330,15 @@ public final class KernelCache {
       return null;
     }
     PageProbe probe =
-        new PageProbe(
-            me -> {
-              try {
-                if (!stopped) {
-                  call.run();
-                }
-              } finally {
-                ended(free, me);
-              }
-            });
+        new PageProbe(me -> {
+          try {
+            if (!stopped) {
+              call.run();
+            }
+          } finally {
+            ended(free, me);
+          }
+        });
     probes.add(probe);
     try {
       starter.accept(probe);

@@ -141,11 +141,10 @@ public final class LateStores {
       } else if (dropped) {
         kernel.awaitWriteBacks(this::onServed);
       } else {
-        kernel.drop(
-            all -> {
-              dropped = all;
-              session.schedule(all ? 0 : pause.nextNs(), this::look);
-            });
+        kernel.drop(all -> {
+          dropped = all;
+          session.schedule(all ? 0 : pause.nextNs(), this::look);
+        });
       }
     }
 

@@ -172,12 +172,11 @@ public final class ObjectReads {
     Map<Long, byte[]> whole = new HashMap<>();
     session
         .await(answer)
-        .forEach(
-            (index, bytes) -> {
-              if (bytes.length == sizes.get(inodes.get(index))) {
-                whole.put(inodes.get(index), bytes);
-              }
-            });
+        .forEach((index, bytes) -> {
+          if (bytes.length == sizes.get(inodes.get(index))) {
+            whole.put(inodes.get(index), bytes);
+          }
+        });
     return whole;
   }
 

@@ -50,12 +50,11 @@ public final class WholeFiles {
       bySet.computeIfAbsent(file.source().lease().file().set(), set -> new ArrayList<>()).add(file);
     }
     List<CompletableFuture<Void>> fetches = new ArrayList<>();
-    bySet.forEach(
-        (set, ofSet) -> {
-          CompletableFuture<Void> done = new CompletableFuture<>();
-          fetches.add(done);
-          session.run(() -> ask(members.configs().view(set), ofSet, () -> done.complete(null)));
-        });
+    bySet.forEach((set, ofSet) -> {
+      CompletableFuture<Void> done = new CompletableFuture<>();
+      fetches.add(done);
+      session.run(() -> ask(members.configs().view(set), ofSet, () -> done.complete(null)));
+    });
     session
         .waits()
         .await(CompletableFuture.allOf(fetches.toArray(CompletableFuture<?>[]::new)), PATIENCE_NS);
@@ -92,11 +91,10 @@ public final class WholeFiles {
         Request.newBuilder().setReadObjects(bundle).build(),
         (reply, payload) -> {
           Map<Integer, byte[]> results = ReadBundle.results(reply, payload);
-          session.run(
-              () -> {
-                keep(asked, results);
-                then.run();
-              });
+          session.run(() -> {
+            keep(asked, results);
+            then.run();
+          });
         });
   }
 

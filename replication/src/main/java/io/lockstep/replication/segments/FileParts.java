@@ -30,17 +30,16 @@ record FileParts(
   static FileParts of(Piece head, Piece.Table table) {
     FileWrites file = head.file();
     SegmentMap map =
-        new SegmentMap(
-            offset ->
-                file.shared()
-                    .session()
-                    .askAndWait(
-                        Request.newBuilder()
-                            .setFindSegments(
-                                FindSegments.newBuilder()
-                                    .setInode(file.buffer().inode())
-                                    .setOffset(offset)))
-                    .getSegments());
+        new SegmentMap(offset ->
+            file.shared()
+                .session()
+                .askAndWait(
+                    Request.newBuilder()
+                        .setFindSegments(
+                            FindSegments.newBuilder()
+                                .setInode(file.buffer().inode())
+                                .setOffset(offset)))
+                .getSegments());
     HeldLayout layout = new HeldLayout(file);
     return new FileParts(
         head,

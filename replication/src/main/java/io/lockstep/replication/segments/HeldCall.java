@@ -129,15 +129,14 @@ final class HeldCall implements PieceReader.Source {
 
   Piece head() {
     return file.head()
-        .under(
-            op -> {
-              if (admits()) {
-                hold.run(op);
-              } else {
-                file.head().file().pages().waiters().remove(op);
-                op.fail(ErrorCode.IO_ERROR);
-              }
-            });
+        .under(op -> {
+          if (admits()) {
+            hold.run(op);
+          } else {
+            file.head().file().pages().waiters().remove(op);
+            op.fail(ErrorCode.IO_ERROR);
+          }
+        });
   }
 
   PieceReader reader() {

@@ -607,24 +607,22 @@ public final class FileWrites implements LeaseUser {
       members.run();
       return;
     }
-    syncTimes(
-        code -> {
-          if (code.isOk()) {
-            members.run();
-          } else {
-            then.accept(code);
-          }
-        });
+    syncTimes(code -> {
+      if (code.isOk()) {
+        members.run();
+      } else {
+        then.accept(code);
+      }
+    });
   }
 
   /** Internal. Calls {@code then} with OK when the master has the times. */
   public void syncTimes(Consumer<ErrorCode> then) {
     timeSyncs++;
-    tellOwn(
-        told -> {
-          timeSyncs--;
-          then.accept(told ? ErrorCode.OK : shared.session().doubt());
-        });
+    tellOwn(told -> {
+      timeSyncs--;
+      then.accept(told ? ErrorCode.OK : shared.session().doubt());
+    });
   }
 
   private void syncMembers(boolean times, Consumer<ErrorCode> then) {

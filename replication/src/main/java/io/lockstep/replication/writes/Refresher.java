@@ -206,10 +206,8 @@ final class Refresher {
 
   private static void takeAccounts(List<Sent> batch, List<FileAccounts.Item> items) {
     Map<Long, AccountIds> present = new HashMap<>();
-    items.forEach(
-        item ->
-            present.put(
-                item.getInode(), AccountIds.of(item.getUid(), item.getGid(), item.getTag())));
+    items.forEach(item ->
+        present.put(item.getInode(), AccountIds.of(item.getUid(), item.getGid(), item.getTag())));
     for (Sent sent : batch) {
       AccountIds answered = present.get(sent.file.buffer().inode());
       if (answered != null) {

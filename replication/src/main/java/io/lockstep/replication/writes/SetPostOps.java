@@ -207,10 +207,9 @@ final class SetPostOps {
       reply
           .getSyncObjects()
           .getAllocatedList()
-          .forEach(
-              object ->
-                  allocated.merge(
-                      object.getInode(), object, (a, b) -> a.getBytes() < b.getBytes() ? b : a));
+          .forEach(object ->
+              allocated.merge(
+                  object.getInode(), object, (a, b) -> a.getBytes() < b.getBytes() ? b : a));
     }
   }
 

@@ -28,15 +28,14 @@ public final class SetTimes extends LockOp<Attributes> {
 
   @Override
   public void start(LockEffect.Start start) {
-    file.tellMaster(
-        told -> {
-          if (told) {
-            file.finishAtMaster(
-                this, file.lease().suspension().token(start.token()), request, () -> start(start));
-          } else {
-            fail(file.shared().session().doubt());
-            file.lease().finish(this, Result.OK);
-          }
-        });
+    file.tellMaster(told -> {
+      if (told) {
+        file.finishAtMaster(
+            this, file.lease().suspension().token(start.token()), request, () -> start(start));
+      } else {
+        fail(file.shared().session().doubt());
+        file.lease().finish(this, Result.OK);
+      }
+    });
   }
 }

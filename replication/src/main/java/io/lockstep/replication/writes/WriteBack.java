@@ -110,11 +110,10 @@ public final class WriteBack {
   /** By any thread. The buffer has a full request, which can be sent. */
   public void notePending() {
     if (pumpAsked.compareAndSet(false, true)) {
-      session.run(
-          () -> {
-            pumpAsked.set(false);
-            pump();
-          });
+      session.run(() -> {
+        pumpAsked.set(false);
+        pump();
+      });
     }
   }
 
@@ -372,11 +371,10 @@ public final class WriteBack {
         pumpPaused = true;
         lease
             .suspension()
-            .afterPause(
-                () -> {
-                  pumpPaused = false;
-                  pump();
-                });
+            .afterPause(() -> {
+              pumpPaused = false;
+              pump();
+            });
       }
       return;
     }

@@ -113,13 +113,12 @@ public final class WrittenFiles {
       file.pages().lateStores().awaitPlaced();
     }
     List<ErrorCode> codes =
-        syncs.await(
-            synced -> {
-              Gather<ErrorCode> all = new Gather<>(some.size(), synced::complete);
-              for (int i = 0; i < some.size(); i++) {
-                sync(some.get(i), all.part(i));
-              }
-            });
+        syncs.await(synced -> {
+          Gather<ErrorCode> all = new Gather<>(some.size(), synced::complete);
+          for (int i = 0; i < some.size(); i++) {
+            sync(some.get(i), all.part(i));
+          }
+        });
     for (ErrorCode code : codes) {
       if (!code.isOk()) {
         throw new Outcome(code, "a file of this mount is not synced");

@@ -90,11 +90,10 @@ class CoherenceTest extends ClientCase {
     FakeCluster.Mount mount = cluster.mount();
     FileContent file = mount.open(INODE);
     int[] drops = {0};
-    mount.client.cacheDropper(
-        (inode, waiting, dropped) -> {
-          drops[0]++;
-          dropped.run();
-        });
+    mount.client.cacheDropper((inode, waiting, dropped) -> {
+      drops[0]++;
+      dropped.run();
+    });
     read(file, 0, 1);
     mount.cutOff();
     cluster.time.pass(11 * SECOND_NS);
@@ -105,11 +104,10 @@ class CoherenceTest extends ClientCase {
   void kernelCachesAreDroppedBeforeALeaseGoes() throws Outcome {
     FakeCluster.Mount mount = cluster.mount();
     StringBuilder order = new StringBuilder();
-    mount.client.cacheDropper(
-        (inode, waiting, dropped) -> {
-          order.append("drop with ").append(cluster.lockd.heldCount()).append(" held");
-          dropped.run();
-        });
+    mount.client.cacheDropper((inode, waiting, dropped) -> {
+      order.append("drop with ").append(cluster.lockd.heldCount()).append(" held");
+      dropped.run();
+    });
     FileContent file = mount.open(INODE);
     read(file, 0, 1);
     cluster.time.pass(6 * SECOND_NS);
@@ -243,15 +241,14 @@ class CoherenceTest extends ClientCase {
     FakeCluster.Mount reader = mountWith(rules);
     FileContent file = reader.open(INODE);
     int[] drops = {0};
-    reader.client.cacheDropper(
-        (inode, waiting, dropped) -> {
-          drops[0]++;
-          assertThat(cluster.lockd.heldCount()).isPositive();
-          if (drops[0] == 1) {
-            assertThatCode(() -> read(file, 0, 1)).doesNotThrowAnyException();
-          }
-          dropped.run();
-        });
+    reader.client.cacheDropper((inode, waiting, dropped) -> {
+      drops[0]++;
+      assertThat(cluster.lockd.heldCount()).isPositive();
+      if (drops[0] == 1) {
+        assertThatCode(() -> read(file, 0, 1)).doesNotThrowAnyException();
+      }
+      dropped.run();
+    });
     read(file, 0, 1);
     FileContent other = cluster.mount().open(INODE);
     write(other, other.newDescriptor(true), 0, "new");
@@ -285,17 +282,16 @@ class CoherenceTest extends ClientCase {
     // The other one lets go after 50 ms, and so long the upgrade waits.
     other.client.cacheDropper((which, waiting, dropped) -> cluster.time.schedule(50 * MS, dropped));
     int[] drops = {0};
-    mount.client.cacheDropper(
-        (which, waiting, dropped) -> {
-          drops[0]++;
-          if (drops[0] == 1) {
-            // Of another page than the one that is being written, for which it would wait.
-            assertThatCode(() -> read(file, 8192, 1)).doesNotThrowAnyException();
-            dropped.run();
-          } else {
-            cluster.time.schedule(200 * MS, dropped);
-          }
-        });
+    mount.client.cacheDropper((which, waiting, dropped) -> {
+      drops[0]++;
+      if (drops[0] == 1) {
+        // Of another page than the one that is being written, for which it would wait.
+        assertThatCode(() -> read(file, 8192, 1)).doesNotThrowAnyException();
+        dropped.run();
+      } else {
+        cluster.time.schedule(200 * MS, dropped);
+      }
+    });
     RecallLease recall = RecallLease.newBuilder().setInode(inode).setLease(1).build();
     cluster.time.schedule(
         10 * MS,
@@ -418,14 +414,13 @@ class CoherenceTest extends ClientCase {
     FileContent file = reader.open(inode);
     long sinceNs = cluster.time.nowNs();
     boolean[] gone = {false};
-    reader.client.cacheDropper(
-        (which, waiting, dropped) ->
-            cluster.time.schedule(
-                Math.max(0, sinceNs + takesNs - cluster.time.nowNs()),
-                () -> {
-                  gone[0] = true;
-                  dropped.run();
-                }));
+    reader.client.cacheDropper((which, waiting, dropped) ->
+        cluster.time.schedule(
+            Math.max(0, sinceNs + takesNs - cluster.time.nowNs()),
+            () -> {
+              gone[0] = true;
+              dropped.run();
+            }));
     read(file, 0, 1);
     FileContent other = cluster.mount().open(inode);
     write(other, other.newDescriptor(true), 0, "new");
@@ -501,13 +496,12 @@ class CoherenceTest extends ClientCase {
     FakeCluster.Mount reader = mountWith(rules);
     FileContent file = reader.open(inode);
     int[] attempts = {0};
-    reader.client.cacheDropper(
-        (which, waiting, dropped) -> {
-          attempts[0]++;
-          if (attempts[0] > 1) {
-            dropped.run();
-          }
-        });
+    reader.client.cacheDropper((which, waiting, dropped) -> {
+      attempts[0]++;
+      if (attempts[0] > 1) {
+        dropped.run();
+      }
+    });
     read(file, 0, 1);
     FileContent other = cluster.mount().open(inode);
     long sinceNs = cluster.time.nowNs();

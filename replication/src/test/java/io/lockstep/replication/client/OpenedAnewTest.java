@@ -96,11 +96,10 @@ class OpenedAnewTest {
         .mounts
         .get(1)
         .client
-        .cacheDropper(
-            (inode, waiting, dropped) -> {
-              drops[0]++;
-              dropped.run();
-            });
+        .cacheDropper((inode, waiting, dropped) -> {
+          drops[0]++;
+          dropped.run();
+        });
     reader.read(0, ByteBuffer.allocate(10));
     cluster.openAnew();
     cluster.time.pass(2 * SECOND_NS);

@@ -48,11 +48,10 @@ class ReplicationClientStressTest {
       for (int t = 0; t < THREADS; t++) {
         int thread = t;
         running.add(
-            threads.submit(
-                () -> {
-                  work.run(thread, new Random(SEED + thread));
-                  return null;
-                }));
+            threads.submit(() -> {
+              work.run(thread, new Random(SEED + thread));
+              return null;
+            }));
       }
       for (Future<?> future : running) {
         future.get();
@@ -77,43 +76,41 @@ class ReplicationClientStressTest {
   @Test
   void eachThreadReadsItsLastWriteThroughTheOtherMount() throws Exception {
     openOnTwoMounts();
-    inThreads(
-        (thread, random) -> {
-          Descriptor[] descriptors = {
-            files.get(0).newDescriptor(false), files.get(1).newDescriptor(thread % 4 == 0)
-          };
-          long offset = (long) thread * CELL;
-          for (int i = 1; i <= ROUNDS; i++) {
-            int mount = random.nextInt(20) == 0 ? 1 : 0;
-            ByteBuffer value = ByteBuffer.allocate(CELL).putLong(i).flip();
-            files.get(mount).write(offset, value, random.nextInt(50) == 0, descriptors[mount]);
-            int other = random.nextInt(20) == 0 ? 1 - mount : mount;
-            ByteBuffer read = ByteBuffer.allocate(CELL);
-            files.get(other).read(offset, read);
-            assertThat(read.flip().getLong()).as("thread %d", thread).isEqualTo(i);
-            if (random.nextInt(40) == 0) {
-              files.get(mount).fsync(descriptors[mount], true);
-            }
-          }
-        });
+    inThreads((thread, random) -> {
+      Descriptor[] descriptors = {
+        files.get(0).newDescriptor(false), files.get(1).newDescriptor(thread % 4 == 0)
+      };
+      long offset = (long) thread * CELL;
+      for (int i = 1; i <= ROUNDS; i++) {
+        int mount = random.nextInt(20) == 0 ? 1 : 0;
+        ByteBuffer value = ByteBuffer.allocate(CELL).putLong(i).flip();
+        files.get(mount).write(offset, value, random.nextInt(50) == 0, descriptors[mount]);
+        int other = random.nextInt(20) == 0 ? 1 - mount : mount;
+        ByteBuffer read = ByteBuffer.allocate(CELL);
+        files.get(other).read(offset, read);
+        assertThat(read.flip().getLong()).as("thread %d", thread).isEqualTo(i);
+        if (random.nextInt(40) == 0) {
+          files.get(mount).fsync(descriptors[mount], true);
+        }
+      }
+    });
     atRest();
   }
 
   @Test
   void noAppendIsLost() throws Exception {
     openOnTwoMounts();
-    inThreads(
-        (thread, random) -> {
-          FileContent file = files.get(thread % 2);
-          Descriptor descriptor = file.newDescriptor(false);
-          for (int i = 0; i < ROUNDS; i++) {
-            ByteBuffer value = ByteBuffer.allocate(CELL).putLong(((long) thread << 32) | i).flip();
-            file.write(-1, value, false, descriptor);
-            if (i % 10 == 0) {
-              file.flush(descriptor);
-            }
-          }
-        });
+    inThreads((thread, random) -> {
+      FileContent file = files.get(thread % 2);
+      Descriptor descriptor = file.newDescriptor(false);
+      for (int i = 0; i < ROUNDS; i++) {
+        ByteBuffer value = ByteBuffer.allocate(CELL).putLong(((long) thread << 32) | i).flip();
+        file.write(-1, value, false, descriptor);
+        if (i % 10 == 0) {
+          file.flush(descriptor);
+        }
+      }
+    });
     ByteBuffer all = ByteBuffer.allocate(2 * THREADS * ROUNDS * CELL);
     int count = files.get(0).read(0, all);
     assertThat(count).isEqualTo(THREADS * ROUNDS * CELL);

@@ -101,10 +101,9 @@ class KernelPagesTest {
   @Test
   void fetchingPagesAgainBeforeTheReleaseIsCaught() {
     Patch.of(KernelPages.class, "gate.close(this::beginFirst);", "beginFirst();")
-        .assertCaughtBy(
-            () ->
-                new KernelPagesTest()
-                    .fileThatMayBeMappedToWriteGetsNoPagesBetweenTheFirstDropAndTheRelease());
+        .assertCaughtBy(() ->
+            new KernelPagesTest()
+                .fileThatMayBeMappedToWriteGetsNoPagesBetweenTheFirstDropAndTheRelease());
   }
 
   @Test

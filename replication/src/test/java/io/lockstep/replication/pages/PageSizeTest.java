@@ -13,24 +13,22 @@ class PageSizeTest {
 
   @Test
   void dropSparesTheWholePageOfAWaitingWrite() {
-    LARGE.run(
-        () -> {
-          Range write = new Range(21_000, 21_100);
-          PagePlan plan = PagePlan.of(new WaitingRequests(List.of(), List.of(write)));
-          assertThat(plan.doubtful()).containsExactly(new Range(16_384, 32_768));
-          assertThat(plan.certain())
-              .containsExactly(new Range(0, 16_384), new Range(32_768, Long.MAX_VALUE));
-        });
+    LARGE.run(() -> {
+      Range write = new Range(21_000, 21_100);
+      PagePlan plan = PagePlan.of(new WaitingRequests(List.of(), List.of(write)));
+      assertThat(plan.doubtful()).containsExactly(new Range(16_384, 32_768));
+      assertThat(plan.certain())
+          .containsExactly(new Range(0, 16_384), new Range(32_768, Long.MAX_VALUE));
+    });
   }
 
   @Test
   void readSeesAWriteToAnotherBlockOfItsPage() {
-    LARGE.run(
-        () -> {
-          WritesUnderWay writes = new WritesUnderWay();
-          WritesUnderWay.Watch read = writes.watch(0, 4096);
-          writes.begin(12_288, 100);
-          assertThat(writes.unwatch(read)).isNotNull();
-        });
+    LARGE.run(() -> {
+      WritesUnderWay writes = new WritesUnderWay();
+      WritesUnderWay.Watch read = writes.watch(0, 4096);
+      writes.begin(12_288, 100);
+      assertThat(writes.unwatch(read)).isNotNull();
+    });
   }
 }

@@ -254,36 +254,39 @@ class TransactionFuzzTest {
             Transaction.class,
             "phase = Phase.REPORTING;",
             """
-                  if (member.mode() == io.lockstep.core.MemberMode.WO) {
-                    done(ErrorCode.OK, false);
-                    return;
-                  }
-                  phase = Phase.REPORTING;""")),
+            if (member.mode() == io.lockstep.core.MemberMode.WO) {
+              done(ErrorCode.OK, false);
+              return;
+            }
+            phase = Phase.REPORTING;\
+            """)),
     /** Done once the failed member is logged ERR, though the others have no pending marks. */
     SKIPS_PENDING_MARKS(
         Patch.of(
             Transaction.class,
             "config = newer;",
             """
-                  config = newer;
-                  if (phase == Phase.REPORTING
-                      && config.writers().stream().allMatch(m -> answers.get(m.id()) == Answer.OK)) {
-                    done(ErrorCode.OK, false);
-                    return;
-                  }""")),
+            config = newer;
+            if (phase == Phase.REPORTING
+                && config.writers().stream().allMatch(m -> answers.get(m.id()) == Answer.OK)) {
+              done(ErrorCode.OK, false);
+              return;
+            }\
+            """)),
     BLAMES_ALL(Patch.of(Transaction.class, "failed == writers.size()", "false")),
     BLAMES_REFUSALS(
         Patch.of(
             Transaction.class,
             "boolean onlyBusy =",
             """
-                  for (Member member : writers) {
-                    if (answers.get(member.id()) == Answer.REFUSED) {
-                      report(member);
-                      return;
-                    }
-                  }
-                  boolean onlyBusy ="""));
+            for (Member member : writers) {
+              if (answers.get(member.id()) == Answer.REFUSED) {
+                report(member);
+                return;
+              }
+            }
+            boolean onlyBusy =\
+            """));
 
     private final Patch patch;
 
@@ -297,12 +300,11 @@ class TransactionFuzzTest {
   void mutantIsCaught(Flaw flaw) {
     long seed = seed();
     String failure =
-        flaw.patch.assertCaughtBy(
-            () -> {
-              for (int i = 0; i < RUNS; i++) {
-                new Run(seed + i).run();
-              }
-            });
+        flaw.patch.assertCaughtBy(() -> {
+          for (int i = 0; i < RUNS; i++) {
+            new Run(seed + i).run();
+          }
+        });
     System.out.println(flaw + " caught: " + failure);
   }
 }

@@ -1,12 +1,12 @@
 package io.lockstep.tools.repro;
 
-import tools.jackson.core.JacksonException;
 import io.lockstep.tools.records.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import tools.jackson.core.JacksonException;
 
 /**
  * What the replica check of one storage daemon has seen. Immutable.

@@ -264,14 +264,13 @@ public final class EagerLockRepro {
     long startNs = System.nanoTime();
     IOException[] failure = new IOException[1];
     Thread writer =
-        background(
-            () -> {
-              try {
-                write(file);
-              } catch (IOException e) {
-                failure[0] = e;
-              }
-            });
+        background(() -> {
+          try {
+            write(file);
+          } catch (IOException e) {
+            failure[0] = e;
+          }
+        });
     writer.join(TimeUnit.NANOSECONDS.toMillis(timeoutNs));
     boolean done = !writer.isAlive() && failure[0] == null;
     return done ? TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs) : -1;

@@ -75,11 +75,10 @@ final class EagerLockWatch implements EagerLockHooks {
   public void onFlush(long inode, Events events) throws Outcome {
     pass(Delays.Point.FLUSH);
     AtomicBoolean parked = new AtomicBoolean();
-    events.run(
-        lock -> {
-          parked.set(lock.state() == State.PARKED);
-          return lock.onFlush();
-        });
+    events.run(lock -> {
+      parked.set(lock.state() == State.PARKED);
+      return lock.onFlush();
+    });
     if (!parked.get()) {
       return;
     }

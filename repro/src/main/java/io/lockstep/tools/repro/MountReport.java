@@ -1,6 +1,5 @@
 package io.lockstep.tools.repro;
 
-import tools.jackson.core.JacksonException;
 import io.lockstep.tools.records.Json;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -9,6 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Map;
 import java.util.Optional;
+import tools.jackson.core.JacksonException;
 
 /**
  * The observations of a mount under {@link EagerLockWatch}. Immutable.
@@ -26,7 +26,6 @@ record MountReport(
     long overlapped,
     Map<String, String> states) {
   static final MountReport NONE = new MountReport(0, "", Map.of(), 0, Map.of());
-
 
   /** Writes the file atomically. */
   void write(Path file) throws IOException {

@@ -30,11 +30,10 @@ final class ScratchSweep {
   private final ClusterDirectory files;
   private final LocalCluster cluster;
   private final FutureTask<Void> task =
-      new FutureTask<>(
-          () -> {
-            sweep();
-            return null;
-          });
+      new FutureTask<>(() -> {
+        sweep();
+        return null;
+      });
 
   private ScratchSweep(ClusterDirectory files, LocalCluster cluster) {
     this.files = files;

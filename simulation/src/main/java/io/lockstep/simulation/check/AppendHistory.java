@@ -270,10 +270,8 @@ public final class AppendHistory {
 
     private long excuses(Read read) {
       return appends.stream()
-          .filter(
-              a ->
-                  a.startNs <= read.endNs
-                      && (!a.stays() || a.endNs() > read.endNs || mayMiss(a, read)))
+          .filter(a ->
+              a.startNs <= read.endNs && (!a.stays() || a.endNs() > read.endNs || mayMiss(a, read)))
           .count();
     }
 

@@ -217,10 +217,7 @@ public final class DescriptorHistory {
       return value <= writes.size() && writes.get(value - 1).returnedTick > change.beganTick;
     }
     return changes.stream()
-        .anyMatch(
-            other ->
-                other.value == 0
-                    && other.offset <= offset
-                    && other.returnedTick > change.beganTick);
+        .anyMatch(other ->
+            other.value == 0 && other.offset <= offset && other.returnedTick > change.beganTick);
   }
 }

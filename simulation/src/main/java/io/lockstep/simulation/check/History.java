@@ -255,13 +255,12 @@ public final class History {
   public List<Violation> violations() {
     List<Violation> violations = new ArrayList<>(torn);
     registers()
-        .forEach(
-            (name, register) -> {
-              String problem = register.problem();
-              if (problem != null) {
-                violations.add(new Violation(name, problem));
-              }
-            });
+        .forEach((name, register) -> {
+          String problem = register.problem();
+          if (problem != null) {
+            violations.add(new Violation(name, problem));
+          }
+        });
     models.forEach(model -> model.violation().ifPresent(violations::add));
     violations.addAll(appends.violations());
     violations.addAll(names.violations());
@@ -304,9 +303,8 @@ public final class History {
       }
     }
     Map<String, RegisterHistory> all = new TreeMap<>();
-    files.forEach(
-        (file, cells) ->
-            cells.forEach((number, cell) -> all.put(name(file, number), cell.register)));
+    files.forEach((file, cells) ->
+        cells.forEach((number, cell) -> all.put(name(file, number), cell.register)));
     return all;
   }
 

@@ -63,9 +63,8 @@ public final class ImageModel {
           IntStream.concat(
                   IntStream.of(found.length),
                   begun.stream()
-                      .flatMapToInt(
-                          change ->
-                              IntStream.of(change.offset, change.offset + change.bytes.length)))
+                      .flatMapToInt(change ->
+                          IntStream.of(change.offset, change.offset + change.bytes.length)))
               .sorted()
               .distinct()
               .toArray();

@@ -20,11 +20,10 @@ final class LateWrites {
   }
 
   void onSent(String who, String file, long beganNs, long nowNs) {
-    late.replaceAll(
-        (change, absence) ->
-            change.who.equals(who) && change.file.equals(file) && change.endNs() <= beganNs
-                ? new Absence(absence.fromNs, Math.min(absence.untilNs, nowNs))
-                : absence);
+    late.replaceAll((change, absence) ->
+        change.who.equals(who) && change.file.equals(file) && change.endNs() <= beganNs
+            ? new Absence(absence.fromNs, Math.min(absence.untilNs, nowNs))
+            : absence);
   }
 
   boolean contains(FileChange change) {

@@ -138,12 +138,11 @@ public final class LockHistory {
     List<Violation> violations = new ArrayList<>(fenced);
     Map<String, List<Hold>> locks = new TreeMap<>();
     holds.forEach(hold -> locks.computeIfAbsent(hold.lock, lock -> new ArrayList<>()).add(hold));
-    locks.forEach(
-        (lock, all) -> {
-          all.sort(Comparator.comparingLong(hold -> hold.fromNs));
-          overlaps(lock, all, violations);
-          tokens(lock, all, violations);
-        });
+    locks.forEach((lock, all) -> {
+      all.sort(Comparator.comparingLong(hold -> hold.fromNs));
+      overlaps(lock, all, violations);
+      tokens(lock, all, violations);
+    });
     return violations;
   }
 

@@ -146,23 +146,22 @@ public final class NameHistory {
   private void creations(List<Violation> violations) {
     Map<String, List<Creation>> names = new TreeMap<>();
     creations.forEach(c -> names.computeIfAbsent(c.name, name -> new ArrayList<>()).add(c));
-    names.forEach(
-        (name, all) -> {
-          List<Creation> winners = all.stream().filter(c -> c.result == Result.DONE).toList();
-          if (winners.size() > 1) {
-            violations.add(
-                new Violation(
-                    name, winners.get(0).who + " and " + winners.get(1).who + " both made it"));
-          }
-          for (Creation loser : all) {
-            boolean possible =
-                all.stream().anyMatch(c -> c.result != Result.REFUSED && c.startNs < loser.endNs);
-            if (loser.result == Result.REFUSED && !possible) {
-              violations.add(
-                  new Violation(name, loser.who + " was told that it exists, and nobody made it"));
-            }
-          }
-        });
+    names.forEach((name, all) -> {
+      List<Creation> winners = all.stream().filter(c -> c.result == Result.DONE).toList();
+      if (winners.size() > 1) {
+        violations.add(
+            new Violation(
+                name, winners.get(0).who + " and " + winners.get(1).who + " both made it"));
+      }
+      for (Creation loser : all) {
+        boolean possible =
+            all.stream().anyMatch(c -> c.result != Result.REFUSED && c.startNs < loser.endNs);
+        if (loser.result == Result.REFUSED && !possible) {
+          violations.add(
+              new Violation(name, loser.who + " was told that it exists, and nobody made it"));
+        }
+      }
+    });
   }
 
   /** Places of one token, numbered for its register. */
@@ -223,22 +222,20 @@ public final class NameHistory {
     // First, because the final place also shows how long a name has existed.
     ends(tokens, violations);
     absent(tokens, violations);
-    tokens.forEach(
-        (name, token) -> {
-          String problem = token.register.problem();
-          if (problem != null) {
-            violations.add(new Violation(name, inWords(problem, token)));
-          }
-        });
+    tokens.forEach((name, token) -> {
+      String problem = token.register.problem();
+      if (problem != null) {
+        violations.add(new Violation(name, inWords(problem, token)));
+      }
+    });
   }
 
   private static String inWords(String problem, Token token) {
     StringBuilder text = new StringBuilder(problem.replace("value ", "place #"));
     token.numbers.entrySet().stream()
         .filter(entry -> problem.matches(".*value " + entry.getValue() + "\\b.*"))
-        .forEach(
-            entry ->
-                text.append("; #").append(entry.getValue()).append(" is ").append(entry.getKey()));
+        .forEach(entry ->
+            text.append("; #").append(entry.getValue()).append(" is ").append(entry.getKey()));
     return text.toString();
   }
 
@@ -280,17 +277,16 @@ public final class NameHistory {
   }
 
   private void ends(Map<String, Token> tokens, List<Violation> violations) {
-    ends.forEach(
-        (name, places) -> {
-          Token token = tokens.get(name);
-          if (places.size() != 1) {
-            violations.add(
-                new Violation(name, "at the end it is in " + places.size() + " places: " + places));
-          } else if (token != null) {
-            long atNs = RegisterHistory.NEVER - 1;
-            token.register.read(token.number(places.get(0)), atNs - 1, atNs);
-          }
-        });
+    ends.forEach((name, places) -> {
+      Token token = tokens.get(name);
+      if (places.size() != 1) {
+        violations.add(
+            new Violation(name, "at the end it is in " + places.size() + " places: " + places));
+      } else if (token != null) {
+        long atNs = RegisterHistory.NEVER - 1;
+        token.register.read(token.number(places.get(0)), atNs - 1, atNs);
+      }
+    });
   }
 
   private void targets(List<Violation> violations) {
@@ -313,13 +309,12 @@ public final class NameHistory {
             new Violation(look.target, look.who + what + RegisterHistory.time(look.endNs)));
       }
     }
-    registers.forEach(
-        (name, register) -> {
-          String problem = register.problem();
-          if (problem != null) {
-            violations.add(new Violation(name, problem.replace("value ", "file ")));
-          }
-        });
+    registers.forEach((name, register) -> {
+      String problem = register.problem();
+      if (problem != null) {
+        violations.add(new Violation(name, problem.replace("value ", "file ")));
+      }
+    });
   }
 
   // ---- for people

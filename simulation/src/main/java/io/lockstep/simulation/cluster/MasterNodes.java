@@ -126,11 +126,10 @@ public final class MasterNodes {
         Catalogue catalogue = new Catalogue(state);
         volume =
             Optional.ofNullable(catalogue.volume("volume"))
-                .or(
-                    () ->
-                        Deletions.waiting(catalogue.volumes()).stream()
-                            .filter(each -> each.getName().equals("volume"))
-                            .findFirst())
+                .or(() ->
+                    Deletions.waiting(catalogue.volumes()).stream()
+                        .filter(each -> each.getName().equals("volume"))
+                        .findFirst())
                 .orElse(null);
       }
     }

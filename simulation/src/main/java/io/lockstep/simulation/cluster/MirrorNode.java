@@ -59,11 +59,10 @@ public final class MirrorNode {
 
   public void start(String volume, String source, long checkpointNs) {
     host.restart();
-    host.onCrash(
-        () -> {
-          fibers.kill(host);
-          host.cancelEvents();
-        });
+    host.onCrash(() -> {
+      fibers.kill(host);
+      host.cancelEvents();
+    });
     MirrorWorker.Options options =
         new MirrorWorker.Options(
             volume,

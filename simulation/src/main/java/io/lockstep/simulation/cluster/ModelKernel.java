@@ -124,13 +124,12 @@ public final class ModelKernel {
     }
     long parent = caches.node(directory);
     Map<Name, Answer> answers = new LinkedHashMap<>();
-    entries.forEach(
-        (name, inode) -> {
-          Answer answer = caches.listed(parent, name, inode);
-          if (answer != null) {
-            answers.put(new Name(parent, name), answer);
-          }
-        });
+    entries.forEach((name, inode) -> {
+      Answer answer = caches.listed(parent, name, inode);
+      if (answer != null) {
+        answers.put(new Name(parent, name), answer);
+      }
+    });
     delay.run();
     answers.forEach((name, answer) -> takeEntry(name, answer, asked));
     return List.copyOf(entries.keySet());

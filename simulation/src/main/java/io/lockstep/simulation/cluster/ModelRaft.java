@@ -122,10 +122,9 @@ final class ModelRaft {
       return term >= other.term
           && last() >= other.last()
           && LongStream.rangeClosed(1, other.last())
-              .allMatch(
-                  at ->
-                      termAt(at) == other.termAt(at)
-                          && Arrays.equals(entry(at).bytes, other.entry(at).bytes));
+              .allMatch(at ->
+                  termAt(at) == other.termAt(at)
+                      && Arrays.equals(entry(at).bytes, other.entry(at).bytes));
     }
 
     private long termAt(long index) {

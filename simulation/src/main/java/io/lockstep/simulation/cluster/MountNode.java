@@ -287,13 +287,12 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     PeerDirectory peers = variants.peers.wrap("mount", network.peers(who));
     Threads threads =
         Threads.of(host, fibers::await, (name, loop) -> fibers.start(host, name, loop));
-    host.onCrash(
-        () -> {
-          forget();
-          fibers.kill(host);
-          // Their finally blocks have run, which those of a killed process never do.
-          host.cancelEvents();
-        });
+    host.onCrash(() -> {
+      forget();
+      fibers.kill(host);
+      // Their finally blocks have run, which those of a killed process never do.
+      host.cancelEvents();
+    });
     master =
         new MasterSession(
             masters.addresses(),

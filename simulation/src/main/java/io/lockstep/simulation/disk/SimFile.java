@@ -297,10 +297,9 @@ final class SimFile implements SimFileSystem.Node {
   IntStream pagesWith(byte[] start) {
     int last = Math.min(current.length(), durable.length()) - start.length;
     return IntStream.iterate(0, at -> at <= last, at -> at + PAGE_BYTES)
-        .filter(
-            at ->
-                Stream.of(current, durable)
-                    .allMatch(bytes -> Arrays.equals(bytes.get(at, start.length), start)));
+        .filter(at ->
+            Stream.of(current, durable)
+                .allMatch(bytes -> Arrays.equals(bytes.get(at, start.length), start)));
   }
 
   private static void applyWhole(SharedPages to, Change change) {

@@ -215,13 +215,12 @@ final class SimFileSystem extends FileSystem {
       Directory from, boolean withUnsynced, Map<SimFile, SimFile> copied) {
     Directory copy = new Directory();
     (withUnsynced ? from.entries : from.durable)
-        .forEach(
-            (name, node) ->
-                copy.entries.put(
-                    name,
-                    node instanceof SimFile file
-                        ? copied.computeIfAbsent(file, same -> file.copy(withUnsynced))
-                        : copy((Directory) node, withUnsynced, copied)));
+        .forEach((name, node) ->
+            copy.entries.put(
+                name,
+                node instanceof SimFile file
+                    ? copied.computeIfAbsent(file, same -> file.copy(withUnsynced))
+                    : copy((Directory) node, withUnsynced, copied)));
     copy.durable.putAll(copy.entries);
     return copy;
   }

@@ -209,10 +209,9 @@ public final class Drills {
   private boolean hasSpareDaemon() {
     long usable =
         cluster.storages().stream()
-            .filter(
-                node ->
-                    node.host().isUp()
-                        && !masters.catalogue(all -> all.daemon(node.id())).hasRetirement())
+            .filter(node ->
+                node.host().isUp()
+                    && !masters.catalogue(all -> all.daemon(node.id())).hasRetirement())
             .count();
     return masters.volume().getReplicas() < usable;
   }
@@ -344,11 +343,10 @@ public final class Drills {
               .setCreateSnapshot(
                   CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("last")));
       restore(masters::appliedIndex);
-      all.forEach(
-          each ->
-              readSnapshot(each.getName())
-                  .requireSameAs(
-                      images.get(each.getSnapshot()), "P34 after a restore of the whole log"));
+      all.forEach(each ->
+          readSnapshot(each.getName())
+              .requireSameAs(
+                  images.get(each.getSnapshot()), "P34 after a restore of the whole log"));
       return;
     }
     restore(() -> backup);

@@ -140,15 +140,14 @@ public final class EagerLockWorld implements World<EagerLockWorld> {
       events.add(code(Event.BUFFER_OPENS, 0));
     }
     // A buffer that was not told to write back may close at any time.
-    buffers.forEach(
-        (buffer, told) -> {
-          if (!told && mayClose(buffer)) {
-            events.add(code(Event.BUFFER_CLOSES, buffer));
-          }
-          if (running.containsKey(buffer) && arrived < left.writers()) {
-            events.add(code(Event.BUFFER_SENDS, buffer));
-          }
-        });
+    buffers.forEach((buffer, told) -> {
+      if (!told && mayClose(buffer)) {
+        events.add(code(Event.BUFFER_CLOSES, buffer));
+      }
+      if (running.containsKey(buffer) && arrived < left.writers()) {
+        events.add(code(Event.BUFFER_SENDS, buffer));
+      }
+    });
     if (left.failures() > 0) {
       for (long operation : running.keySet()) {
         if (!buffers.containsKey(operation)) {
@@ -418,9 +417,8 @@ public final class EagerLockWorld implements World<EagerLockWorld> {
     violate(held == Mode.SHARED && !reads, "writes under a shared lease", start);
     violate(start.epoch() < epoch, "runs at an old epoch", start);
     Range range = ranges.get(start.tx());
-    running.forEach(
-        (other, cycle) ->
-            violate(ranges.get(other).overlaps(range), "overlapping writers run", start));
+    running.forEach((other, cycle) ->
+        violate(ranges.get(other).overlaps(range), "overlapping writers run", start));
     running.put(start.tx(), start.cycle());
   }
 

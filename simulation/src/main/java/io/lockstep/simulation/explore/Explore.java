@@ -1,6 +1,5 @@
 package io.lockstep.simulation.explore;
 
-import tools.jackson.databind.json.JsonMapper;
 import com.google.errorprone.annotations.FormatMethod;
 import io.lockstep.replication.eagerlock.EagerLockVariant;
 import java.io.PrintStream;
@@ -15,6 +14,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.json.JsonMapper;
 
 /** The command {@code lockstep explore eager-lock}. Confined to the main thread. */
 @Command(
@@ -136,7 +136,10 @@ public final class Explore implements Callable<Integer> {
         all.stream().map(each -> Exploration.of(variant, each, Output::tellProgress)).toList();
     if (output.format == Output.Format.json) {
       out.println(
-          JsonMapper.builderWithJackson2Defaults().build().writerWithDefaultPrettyPrinter().writeValueAsString(explorations));
+          JsonMapper.builderWithJackson2Defaults()
+              .build()
+              .writerWithDefaultPrettyPrinter()
+              .writeValueAsString(explorations));
     } else {
       explorations.forEach(this::print);
     }

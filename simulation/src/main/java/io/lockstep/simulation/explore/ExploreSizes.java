@@ -1,6 +1,5 @@
 package io.lockstep.simulation.explore;
 
-import tools.jackson.databind.json.JsonMapper;
 import io.lockstep.simulation.explore.SizeBounds.Fault;
 import java.io.PrintWriter;
 import java.util.List;
@@ -11,6 +10,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.json.JsonMapper;
 
 /** The command {@code lockstep explore sizes}. Confined to the main thread. */
 @Command(
@@ -76,7 +76,11 @@ final class ExploreSizes implements Callable<Integer> {
     List<SizeExploration> all = SizeExploration.of(variant, searches(), Output::tellProgress);
     PrintWriter out = spec.commandLine().getOut();
     if (output.format == Output.Format.json) {
-      out.println(JsonMapper.builderWithJackson2Defaults().build().writerWithDefaultPrettyPrinter().writeValueAsString(all));
+      out.println(
+          JsonMapper.builderWithJackson2Defaults()
+              .build()
+              .writerWithDefaultPrettyPrinter()
+              .writeValueAsString(all));
     } else {
       all.forEach(exploration -> print(exploration, out));
     }

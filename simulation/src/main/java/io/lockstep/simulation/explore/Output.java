@@ -1,10 +1,10 @@
 package io.lockstep.simulation.explore;
 
-import tools.jackson.databind.json.JsonMapper;
 import java.io.PrintWriter;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
+import tools.jackson.databind.json.JsonMapper;
 
 /** How the commands of {@code lockstep explore} show their work. Immutable. */
 final class Output {
@@ -35,11 +35,14 @@ final class Output {
   }
 
   /** Returns the exit code. */
-  static int report(Explorer.Result result, Format format, CommandSpec spec)
-      {
+  static int report(Explorer.Result result, Format format, CommandSpec spec) {
     PrintWriter out = spec.commandLine().getOut();
     if (format == Format.json) {
-      out.println(JsonMapper.builderWithJackson2Defaults().build().writerWithDefaultPrettyPrinter().writeValueAsString(result));
+      out.println(
+          JsonMapper.builderWithJackson2Defaults()
+              .build()
+              .writerWithDefaultPrettyPrinter()
+              .writeValueAsString(result));
     } else {
       result.found().forEach(found -> print(found, out));
       out.println(Exploration.verdict(result));

@@ -107,13 +107,12 @@ final class RepairRun implements Cloneable {
   void advance(int from) {
     source = from;
     Phase now = phase;
-    world.tell(
-        () ->
-            (isHeal() ? "the heal of " : "the settling of ")
-                + own().name()
-                + " "
-                + now.name().toLowerCase(Locale.ROOT).replace('_', ' ')
-                + (now == Phase.ASKS ? " member " + (from + 1) : ""));
+    world.tell(() ->
+        (isHeal() ? "the heal of " : "the settling of ")
+            + own().name()
+            + " "
+            + now.name().toLowerCase(Locale.ROOT).replace('_', ' ')
+            + (now == Phase.ASKS ? " member " + (from + 1) : ""));
     switch (now) {
       case LISTS -> list();
       case ASKS, READS -> ask(now == Phase.READS);

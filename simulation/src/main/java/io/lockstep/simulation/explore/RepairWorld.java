@@ -239,12 +239,11 @@ final class RepairWorld implements World<RepairWorld>, RepairMember.Surroundings
   private void add(
       RepairMember member, String what, int faults, BiConsumer<RepairWorld, RepairMember> action) {
     int id = member.id;
-    moves.add(
-        next -> {
-          next.tell(() -> next.members.get(id).name() + " " + what);
-          next.faultsLeft -= faults;
-          action.accept(next, next.members.get(id));
-        });
+    moves.add(next -> {
+      next.tell(() -> next.members.get(id).name() + " " + what);
+      next.faultsLeft -= faults;
+      action.accept(next, next.members.get(id));
+    });
   }
 
   private void cutPower(RepairMember member) {
@@ -389,11 +388,10 @@ final class RepairWorld implements World<RepairWorld>, RepairMember.Surroundings
   @Override
   public void checkDispensable(RepairMember member) {
     List<RepairMember> good =
-        where(
-            each ->
-                !each.marks.isMissing()
-                    && !(each == member ? each.unreadable : each.failsRead())
-                    && writer.hasSynced(each.bytes));
+        where(each ->
+            !each.marks.isMissing()
+                && !(each == member ? each.unreadable : each.failsRead())
+                && writer.hasSynced(each.bytes));
     if (good.equals(List.of(member))
         && !member.old
         && where(each -> each.marks.hasPendingFor(member.id)).isEmpty()) {

@@ -173,11 +173,9 @@ final class RepairWriter implements Cloneable {
   private static boolean isMixOf(List<String> allowed, String bytes) {
     return allowed.contains(bytes)
         || IntStream.range(0, 2)
-            .allMatch(
-                block ->
-                    allowed.stream()
-                        .anyMatch(
-                            each -> (each + "  ").charAt(block) == (bytes + "  ").charAt(block)));
+            .allMatch(block ->
+                allowed.stream()
+                    .anyMatch(each -> (each + "  ").charAt(block) == (bytes + "  ").charAt(block)));
   }
 
   void describe(RepairKey key) {

@@ -106,10 +106,8 @@ public final class DiskChurn implements Part {
     }
     return set.memberOn(doomed.id()) != null
         && MarkRows.objects(doomed)
-            .anyMatch(
-                key ->
-                    inStep.stream()
-                        .allMatch(
-                            node -> MarkRows.current(node, set.set(), key.inode()).isMissing()));
+            .anyMatch(key ->
+                inStep.stream()
+                    .allMatch(node -> MarkRows.current(node, set.set(), key.inode()).isMissing()));
   }
 }

@@ -125,11 +125,9 @@ public final class DiskRollbacks implements Part {
   /** While a member in step lacks an object, any other disk may have its only good copy (I14). */
   private boolean mayHaveLastCopies() {
     return cluster.storages().stream()
-        .anyMatch(
-            node ->
-                MarkRows.objects(node)
-                    .anyMatch(
-                        key ->
-                            MarkRows.current(node, key.set(), key.inode()).copy().isUntrusted()));
+        .anyMatch(node ->
+            MarkRows.objects(node)
+                .anyMatch(
+                    key -> MarkRows.current(node, key.set(), key.inode()).copy().isUntrusted()));
   }
 }

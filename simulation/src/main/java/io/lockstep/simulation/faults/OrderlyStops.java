@@ -52,12 +52,9 @@ public final class OrderlyStops implements Part {
       pool.progress().forbidKills();
       cluster
           .storages()
-          .forEach(
-              node ->
-                  node.onStop(
-                      () ->
-                          faults.later(
-                              random.nextLong(5 * SECOND_NS), () -> faults.startStorage(node))));
+          .forEach(node ->
+              node.onStop(() ->
+                  faults.later(random.nextLong(5 * SECOND_NS), () -> faults.startStorage(node))));
     }
     cluster.mounts().forEach(mount -> pool.start(mount, confirmed::write));
     long atNs = random.nextLong(2 * SECOND_NS);

@@ -156,18 +156,17 @@ public final class RottingDisk implements Part {
     FindSegments.Builder find = FindSegments.newBuilder().setInode(file.inode());
     return cluster
         .masters()
-        .read(
-            state ->
-                names
-                    .query(state, Request.newBuilder().setFindSegments(find).build())
-                    .getSegments()
-                    .getSegmentsList()
-                    .stream()
-                    .filter(segment -> segment.getOffset() <= offset)
-                    .map(segment -> new ObjectKey(segment.getSet(), segment.getInode()))
-                    .reduce(
-                        new ObjectKey(names.attributes(state, file.inode()).getSet(), file.inode()),
-                        (earlier, later) -> later));
+        .read(state ->
+            names
+                .query(state, Request.newBuilder().setFindSegments(find).build())
+                .getSegments()
+                .getSegmentsList()
+                .stream()
+                .filter(segment -> segment.getOffset() <= offset)
+                .map(segment -> new ObjectKey(segment.getSet(), segment.getInode()))
+                .reduce(
+                    new ObjectKey(names.attributes(state, file.inode()).getSet(), file.inode()),
+                    (earlier, later) -> later));
   }
 
   private void injure() {

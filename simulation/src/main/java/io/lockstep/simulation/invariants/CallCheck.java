@@ -21,9 +21,8 @@ public final class CallCheck implements Part {
     for (MountNode mount : run.cluster().mounts()) {
       mount
           .lapses()
-          .listen(
-              (files, sinceNs) ->
-                  run.history().lapsed(mount.host().name() + "#" + mount.run(), files, sinceNs));
+          .listen((files, sinceNs) ->
+              run.history().lapsed(mount.host().name() + "#" + mount.run(), files, sinceNs));
     }
   }
 

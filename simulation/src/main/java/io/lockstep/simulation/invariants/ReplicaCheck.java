@@ -57,15 +57,11 @@ public final class ReplicaCheck implements Part {
     List<StorageNode> members = run.cluster().inStep(set);
     return MarkRows.objects(members.get(0))
         .filter(key -> key.set() == set.set())
-        .map(
-            key ->
-                members.stream()
-                    .map(node -> MarkRows.current(node, key.set(), key.inode()).copy())
-                    .collect(Collectors.toSet()))
-        .anyMatch(
-            copies ->
-                copies.contains(Copy.MISSING)
-                    ? copies.size() > 1
-                    : copies.equals(Set.of(Copy.LOST)));
+        .map(key ->
+            members.stream()
+                .map(node -> MarkRows.current(node, key.set(), key.inode()).copy())
+                .collect(Collectors.toSet()))
+        .anyMatch(copies ->
+            copies.contains(Copy.MISSING) ? copies.size() > 1 : copies.equals(Set.of(Copy.LOST)));
   }
 }

@@ -70,12 +70,11 @@ final class ReportWatch {
     long nowNs = cluster.time().nowNs();
     long reign = cluster.masters().reign();
     return heard.getOrDefault(member.daemon(), new ArrayDeque<>()).stream()
-        .anyMatch(
-            each ->
-                each.reign == reign
-                    && each.incarnation == member.incarnation()
-                    && each.answeredNs <= nowNs - DECIDED_NS
-                    && each.arrivedNs >= nowNs - HEARD_NS);
+        .anyMatch(each ->
+            each.reign == reign
+                && each.incarnation == member.incarnation()
+                && each.answeredNs <= nowNs - DECIDED_NS
+                && each.arrivedNs >= nowNs - HEARD_NS);
   }
 
   private void onProposed(LogEntry entry) {

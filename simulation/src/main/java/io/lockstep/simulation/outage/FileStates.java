@@ -133,12 +133,11 @@ final class FileStates {
 
   void judge(byte[] found) {
     Contest last = contest.orElse(new Contest(returned, underWay, Optional.empty()));
-    seenByIntruder.ifPresent(
-        seen ->
-            Edit.requireMixOf(
-                List.of(seen, apply(last.own, seen)),
-                found,
-                "late bytes in " + name + " have come after a foreign change or lock"));
+    seenByIntruder.ifPresent(seen ->
+        Edit.requireMixOf(
+            List.of(seen, apply(last.own, seen)),
+            found,
+            "late bytes in " + name + " have come after a foreign change or lock"));
 
     if (!failed) {
       Edit.requireOneOf(

@@ -111,22 +111,21 @@ public final class OutageRound {
   private void startPrograms() {
     boolean intrusions = random.nextBoolean();
     boolean visits = random.nextInt(4) > 0;
-    jobs.forEach(
-        (role, job) -> {
-          start(job.owner(), role, job::work);
-          if (visits) {
-            start(otherThan(job.owner()), role + "-reader", reader -> visit(reader, job));
-          }
-          if (intrusions && random.nextBoolean()) {
-            start(
-                otherThan(job.owner()),
-                role + "-intruder",
-                intruder -> {
-                  awaitAnyMoment(intruder);
-                  job.intrude(intruder);
-                });
-          }
-        });
+    jobs.forEach((role, job) -> {
+      start(job.owner(), role, job::work);
+      if (visits) {
+        start(otherThan(job.owner()), role + "-reader", reader -> visit(reader, job));
+      }
+      if (intrusions && random.nextBoolean()) {
+        start(
+            otherThan(job.owner()),
+            role + "-intruder",
+            intruder -> {
+              awaitAnyMoment(intruder);
+              job.intrude(intruder);
+            });
+      }
+    });
     if (random.nextInt(5) == 0) {
       start(otherThan(victim), "snapshot", this::makeSnapshot);
     }
@@ -169,10 +168,8 @@ public final class OutageRound {
     program.note("orders a snapshot");
     if (Replies.isOk(program.await(answer))) {
       List<String> first = readSnapshot(program, looks);
-      lastChecks.add(
-          reader ->
-              Check.that(
-                  first.equals(readSnapshot(reader, looks)), "snapshot %s has changed", name));
+      lastChecks.add(reader ->
+          Check.that(first.equals(readSnapshot(reader, looks)), "snapshot %s has changed", name));
     }
   }
 

@@ -52,12 +52,11 @@ final class Unlinks {
   }
 
   void judge(String directory, Map<String, Long> listed) {
-    mustStay.forEach(
-        (name, inode) ->
-            Check.that(
-                inode.equals(listed.get(name)),
-                "a late change has removed %s/%s, which another mount had seen",
-                directory,
-                name));
+    mustStay.forEach((name, inode) ->
+        Check.that(
+            inode.equals(listed.get(name)),
+            "a late change has removed %s/%s, which another mount had seen",
+            directory,
+            name));
   }
 }

@@ -133,12 +133,11 @@ public final class Run {
     return cluster.masters().isLeading()
         && cluster.masters().volume().getReplicas() == replicas
         && cluster.masters().configs().stream()
-            .allMatch(
-                set ->
-                    set.open()
-                        && cluster.inStep(set).size() == replicas
-                        && set.members().size() == replicas
-                        && set.members().stream().noneMatch(this::isDraining));
+            .allMatch(set ->
+                set.open()
+                    && cluster.inStep(set).size() == replicas
+                    && set.members().size() == replicas
+                    && set.members().stream().noneMatch(this::isDraining));
   }
 
   /** A daemon that is still being drained must lose all its replicas. */

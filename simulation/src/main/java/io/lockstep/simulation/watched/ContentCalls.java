@@ -43,16 +43,15 @@ final class ContentCalls {
     } else {
       create(place);
     }
-    whileOpen(
-        () -> {
-          for (int left = 1 + chance.nextInt(6); left > 0; left--) {
-            program.pause();
-            callAny(place);
-          }
-          if (chance.nextInt(3) == 0) {
-            fsync();
-          }
-        });
+    whileOpen(() -> {
+      for (int left = 1 + chance.nextInt(6); left > 0; left--) {
+        program.pause();
+        callAny(place);
+      }
+      if (chance.nextInt(3) == 0) {
+        fsync();
+      }
+    });
     if (file != null && chance.nextInt(6) == 0) {
       program.pause();
       new NameCalls(program).rename(place, file, program.anyPlace());
@@ -62,15 +61,14 @@ final class ContentCalls {
   /** Makes a file as tar does. */
   void extract(Place place) throws Outcome {
     create(place);
-    whileOpen(
-        () -> {
-          program.hurry();
-          write(0, false);
-          if (chance.nextBoolean()) {
-            program.hurry();
-            setTimes();
-          }
-        });
+    whileOpen(() -> {
+      program.hurry();
+      write(0, false);
+      if (chance.nextBoolean()) {
+        program.hurry();
+        setTimes();
+      }
+    });
   }
 
   /** Keeps reading the file. */
@@ -78,14 +76,13 @@ final class ContentCalls {
     if (tryFind(place)) {
       open(OpenMode.READ);
     }
-    whileOpen(
-        () -> {
-          for (int left = 1 + chance.nextInt(6); left > 0; left--) {
-            program.stat(file);
-            read();
-            program.pause();
-          }
-        });
+    whileOpen(() -> {
+      for (int left = 1 + chance.nextInt(6); left > 0; left--) {
+        program.stat(file);
+        read();
+        program.pause();
+      }
+    });
   }
 
   void changeByName(Place place) throws Outcome {
@@ -125,18 +122,16 @@ final class ContentCalls {
     new ModelledCall(program, "create " + place + " as " + made.label)
         .names(place, made)
         .maybeBehind()
-        .tryRun(
-            () -> {
-              Files.Created created =
-                  vfs.files()
-                      .create(
-                          ROOT, place.directory().inode, place.name(), made.mode.newest(), mode);
-              made.inode = created.attributes().getInode();
-              program.scene.add(made);
-              file = made;
-              handle = created.handle();
-              pages.onOpened(made.inode, false);
-            });
+        .tryRun(() -> {
+          Files.Created created =
+              vfs.files()
+                  .create(ROOT, place.directory().inode, place.name(), made.mode.newest(), mode);
+          made.inode = created.attributes().getInode();
+          program.scene.add(made);
+          file = made;
+          handle = created.handle();
+          pages.onOpened(made.inode, false);
+        });
   }
 
   private void open(OpenMode mode) throws Outcome {
@@ -184,11 +179,10 @@ final class ContentCalls {
   private void changeBytes(String what, Content after, Program.Call call) throws Outcome {
     new ModelledCall(program, what + " of " + file)
         .writes(file, after)
-        .tryRun(
-            () -> {
-              call.run();
-              pages.drop(file.inode);
-            });
+        .tryRun(() -> {
+          call.run();
+          pages.drop(file.inode);
+        });
   }
 
   private void write(long offset, boolean sync) throws Outcome {
@@ -255,11 +249,10 @@ final class ContentCalls {
   private void fsync() throws Outcome {
     new ModelledCall(program, "fsync " + file)
         .keeps(file.content)
-        .tryRun(
-            () -> {
-              vfs.files().fsync(handle, chance.nextBoolean());
-              file.content.onSynced(program.mount);
-            });
+        .tryRun(() -> {
+          vfs.files().fsync(handle, chance.nextBoolean());
+          file.content.onSynced(program.mount);
+        });
   }
 
   /** Reads a few pages, which the kernel keeps. */

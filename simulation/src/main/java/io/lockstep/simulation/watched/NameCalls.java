@@ -28,14 +28,12 @@ final class NameCalls {
           .names(place, made)
           .addsLinks(place.directory(), 1)
           .maybeBehind()
-          .tryRun(
-              () -> {
-                made.inode =
-                    vfs.makeDirectory(
-                            ROOT, place.directory().inode, place.name(), made.mode.newest())
-                        .getInode();
-                program.scene.add(made);
-              });
+          .tryRun(() -> {
+            made.inode =
+                vfs.makeDirectory(ROOT, place.directory().inode, place.name(), made.mode.newest())
+                    .getInode();
+            program.scene.add(made);
+          });
     }
   }
 
@@ -89,10 +87,9 @@ final class NameCalls {
       change.addsLinks(other, exchange ? 0 : -1);
     }
     RenameMode mode = new RenameMode(false, exchange, false);
-    change.tryRun(
-        () ->
-            vfs.rename(
-                ROOT, from.directory().inode, from.name(), to.directory().inode, to.name(), mode));
+    change.tryRun(() ->
+        vfs.rename(
+            ROOT, from.directory().inode, from.name(), to.directory().inode, to.name(), mode));
   }
 
   /** Sometimes sets the mode that the node has, as tar does. */

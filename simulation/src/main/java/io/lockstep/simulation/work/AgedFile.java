@@ -77,13 +77,12 @@ public final class AgedFile implements Part {
   public void prepare() {
     ByteBuffer all = ByteBuffer.allocate(BYTES);
     IntStream.range(0, OLD_BLOCKS).forEach(index -> all.put(2 * index * BLOCK, oldBlock(index)));
-    pool.setUp(
-        app -> {
-          new User(app).surely(user -> user.write(0, all, /* sync= */ true));
-          // The post-op stores the checksums, and the next mark makes them durable.
-          app.sleep(TimeUnit.SECONDS.toNanos(12));
-          new User(app).surely(user -> user.write(BLOCK, ByteBuffer.allocate(1), /* sync= */ true));
-        });
+    pool.setUp(app -> {
+      new User(app).surely(user -> user.write(0, all, /* sync= */ true));
+      // The post-op stores the checksums, and the next mark makes them durable.
+      app.sleep(TimeUnit.SECONDS.toNanos(12));
+      new User(app).surely(user -> user.write(BLOCK, ByteBuffer.allocate(1), /* sync= */ true));
+    });
     pool.addOne(app -> app.run(new User(app)));
   }
 

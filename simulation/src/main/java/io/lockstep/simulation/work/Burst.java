@@ -61,16 +61,15 @@ final class Burst {
 
   /** Changes and syncs the file a few times, with pauses. Sometimes goes on after an error. */
   void change() throws Outcome {
-    file.whileOpen(
-        () -> {
-          int left = 1 + app.chance.nextInt(CHANGES_MAX);
-          while (step() && --left > 0) {
-            if (app.chance.nextBoolean()) {
-              app.mount.fibers().await(fault, app.chance.nextLong(PAUSE_NS_MAX));
-            }
-          }
-          file.flush();
-        });
+    file.whileOpen(() -> {
+      int left = 1 + app.chance.nextInt(CHANGES_MAX);
+      while (step() && --left > 0) {
+        if (app.chance.nextBoolean()) {
+          app.mount.fibers().await(fault, app.chance.nextLong(PAUSE_NS_MAX));
+        }
+      }
+      file.flush();
+    });
   }
 
   /** Whether an aimed fault began during the last change, and no sync has followed. */

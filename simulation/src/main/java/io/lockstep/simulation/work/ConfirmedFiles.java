@@ -68,18 +68,17 @@ public final class ConfirmedFiles {
 
   public void check(Application app) {
     Files files = app.vfs().files();
-    confirmed.forEach(
-        (inode, bytes) -> {
-          try {
-            long handle = files.open(Application.CALLER, inode, OpenMode.READ);
-            byte[] found = new byte[bytes.length + 1];
-            int count = files.read(handle, 0, ByteBuffer.wrap(found));
-            files.release(handle);
-            int wrong = Arrays.mismatch(bytes, Arrays.copyOf(found, count));
-            Check.that(wrong < 0, "the confirmed inode %d is wrong at offset %d", inode, wrong);
-          } catch (Outcome e) {
-            throw new AssertionError("the confirmed inode " + inode + " cannot be read", e);
-          }
-        });
+    confirmed.forEach((inode, bytes) -> {
+      try {
+        long handle = files.open(Application.CALLER, inode, OpenMode.READ);
+        byte[] found = new byte[bytes.length + 1];
+        int count = files.read(handle, 0, ByteBuffer.wrap(found));
+        files.release(handle);
+        int wrong = Arrays.mismatch(bytes, Arrays.copyOf(found, count));
+        Check.that(wrong < 0, "the confirmed inode %d is wrong at offset %d", inode, wrong);
+      } catch (Outcome e) {
+        throw new AssertionError("the confirmed inode " + inode + " cannot be read", e);
+      }
+    });
   }
 }

@@ -56,15 +56,14 @@ public final class DescriptorWork implements Application.Work {
 
     @Override
     public void prepare() {
-      pool.setUp(
-          app -> {
-            for (MountNode mount : run.cluster().mounts()) {
-              var name = Application.bytes("of-" + mount.host().name());
-              directories.put(
-                  mount,
-                  app.vfs().makeDirectory(Application.CALLER, app.root(), name, 0755).getInode());
-            }
-          });
+      pool.setUp(app -> {
+        for (MountNode mount : run.cluster().mounts()) {
+          var name = Application.bytes("of-" + mount.host().name());
+          directories.put(
+              mount,
+              app.vfs().makeDirectory(Application.CALLER, app.root(), name, 0755).getInode());
+        }
+      });
       pool.addCrowd(app -> app.run(new DescriptorWork(app, this)));
       pool.reactBy(this);
     }
@@ -185,11 +184,10 @@ public final class DescriptorWork implements Application.Work {
   private void unpack() {
     for (int i = 0; i < UNPACKED_FILES; i++) {
       create()
-          .ifPresent(
-              open -> {
-                write(open);
-                calls.close(open);
-              });
+          .ifPresent(open -> {
+            write(open);
+            calls.close(open);
+          });
     }
   }
 
@@ -240,11 +238,10 @@ public final class DescriptorWork implements Application.Work {
       calls
           .open(file, access)
           .map(this::share)
-          .ifPresent(
-              open -> {
-                work.accept(open);
-                calls.close(open);
-              });
+          .ifPresent(open -> {
+            work.accept(open);
+            calls.close(open);
+          });
     }
   }
 

@@ -55,16 +55,15 @@ public final class ModelledFile {
 
   /** Reads the file. Sometimes syncs it, too: then it must never change again. */
   void inspect() throws Outcome {
-    whileOpen(
-        () -> {
-          EarlierLoss.read(files, handle, this::read);
-          if (app.chance.nextInt(4) == 0) {
-            reportEarlierLoss();
-            sync();
-            read();
-          }
-          stat();
-        });
+    whileOpen(() -> {
+      EarlierLoss.read(files, handle, this::read);
+      if (app.chance.nextInt(4) == 0) {
+        reportEarlierLoss();
+        sync();
+        read();
+      }
+      stat();
+    });
   }
 
   public void whileOpen(Calls calls) throws Outcome {

@@ -38,14 +38,13 @@ public final class NewFileWork implements Application.Work {
     @Override
     public List<SnapshotImage.Expectation> atCut() {
       List<Integer> kept = List.copyOf(synced);
-      return List.of(
-          image -> {
-            for (int number : kept) {
-              ByteBuffer found = ByteBuffer.wrap(image.bytes(name(number)));
-              image.require(
-                  found.equals(Records.fill(number, 1)), name(number), "lacks its synced bytes");
-            }
-          });
+      return List.of(image -> {
+        for (int number : kept) {
+          ByteBuffer found = ByteBuffer.wrap(image.bytes(name(number)));
+          image.require(
+              found.equals(Records.fill(number, 1)), name(number), "lacks its synced bytes");
+        }
+      });
     }
   }
 

@@ -26,13 +26,12 @@ public final class SharedFiles implements Part {
 
   @Override
   public void prepare() {
-    pool.setUp(
-        app -> {
-          new NameWork(app, names).prepare();
-          new LockWork(app, locks, ++lastOwner).prepare();
-          IntStream.range(0, CellWork.files()).mapToObj(CellWork::name).forEach(app::secureName);
-          app.secureName(LogWork.NAME);
-        });
+    pool.setUp(app -> {
+      new NameWork(app, names).prepare();
+      new LockWork(app, locks, ++lastOwner).prepare();
+      IntStream.range(0, CellWork.files()).mapToObj(CellWork::name).forEach(app::secureName);
+      app.secureName(LogWork.NAME);
+    });
     pool.addCrowd(this::work);
   }
 
@@ -56,12 +55,11 @@ public final class SharedFiles implements Part {
 
   @Override
   public void inspect() {
-    pool.readAll(
-        app -> {
-          new CellWork(app).readAll();
-          new LogWork(app).readAll();
-          new NameWork(app, names).readAll();
-        });
+    pool.readAll(app -> {
+      new CellWork(app).readAll();
+      new LogWork(app).readAll();
+      new NameWork(app, names).readAll();
+    });
   }
 
   @Override

@@ -130,15 +130,13 @@ final class TreeBuild {
     Map<Integer, State> files = new TreeMap<>();
     image
         .entries()
-        .forEach(
-            (path, entry) -> {
-              if (path.contains("/" + name + "/")) {
-                int file = Integer.parseInt(path.substring(path.lastIndexOf('/') + 1));
-                boolean written =
-                    entry.bytes().asReadOnlyByteBuffer().equals(Records.fill(file, 1));
-                files.put(file, new State(entry.mode(), written));
-              }
-            });
+        .forEach((path, entry) -> {
+          if (path.contains("/" + name + "/")) {
+            int file = Integer.parseInt(path.substring(path.lastIndexOf('/') + 1));
+            boolean written = entry.bytes().asReadOnlyByteBuffer().equals(Records.fill(file, 1));
+            files.put(file, new State(entry.mode(), written));
+          }
+        });
     return files;
   }
 

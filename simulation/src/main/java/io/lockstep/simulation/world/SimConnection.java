@@ -362,13 +362,12 @@ final class SimConnection implements SessionConnectionTable.Line {
   private void welcome() {
     if (served == End.OPENING) {
       served = End.READY;
-      toClient.send(
-          () -> {
-            if (client == End.OPENING) {
-              client = End.READY;
-              peer.pump();
-            }
-          });
+      toClient.send(() -> {
+        if (client == End.OPENING) {
+          client = End.READY;
+          peer.pump();
+        }
+      });
     }
   }
 

@@ -144,11 +144,10 @@ public final class SimNetwork {
   public PeerDirectory peers(Who who) {
     SimPeers peers = new SimPeers(this, who);
     who.host()
-        .onCrash(
-            () ->
-                List.copyOf(connections).stream()
-                    .filter(c -> c.peers() == peers)
-                    .forEach(SimConnection::onClientCrashed));
+        .onCrash(() ->
+            List.copyOf(connections).stream()
+                .filter(c -> c.peers() == peers)
+                .forEach(SimConnection::onClientCrashed));
     return peers;
   }
 

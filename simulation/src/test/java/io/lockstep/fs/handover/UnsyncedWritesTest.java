@@ -244,12 +244,11 @@ class UnsyncedWritesTest {
   @Test
   void directWriterStaysRefusedAfterAHandover() throws IOException {
     long[] direct = new long[1];
-    succeed(
-        () -> {
-          OpenMode mode = new OpenMode(true, true, false, false, true);
-          direct[0] = files().open(Caller.getDefaultInstance(), files().inode(writer), mode);
-          handles.onOpened(direct[0], direct[0]);
-        });
+    succeed(() -> {
+      OpenMode mode = new OpenMode(true, true, false, false, true);
+      direct[0] = files().open(Caller.getDefaultInstance(), files().inode(writer), mode);
+      handles.onOpened(direct[0], direct[0]);
+    });
     cutPower();
     restorePower();
     assertThat(fsync(direct[0])).isEqualTo(ErrorCode.IO_ERROR);

@@ -55,23 +55,21 @@ class AccountLimitsTest {
 
   @Test
   void eachUserStopsAtTheirOwnLimitAndDfShowsIt() {
-    play(
-        it -> {
-          it.set(bytes(LIMIT).setEachUser(true));
-          it.set(bytes(2 * LIMIT).setUser(OTHER.getUid()));
-          assertThat(it.fill(it.first, BehindCase.USER, "a")).isEqualTo(BLOCKS);
-          assertThat(it.fill(it.first, OTHER, "b")).isEqualTo(2 * BLOCKS);
-          assertThat(it.fill(it.first, BehindCase.ROOT, "c")).isEqualTo(Stage.BLOCKS_MAX);
-          it.pass(3);
-          assertThat(it.fill(it.second, OTHER, "d")).isZero();
-          it.run(
-              it.second, () -> it.second.vfs().unlink(OTHER, it.directory, BehindCase.name("b")));
-          assertThat(it.df(OTHER).getAvailableBytes()).isEqualTo(2 * LIMIT);
-          assertThat(it.df(BehindCase.USER).getAvailableBytes()).isZero();
-          assertThat(it.df(BehindCase.USER).getTotalBytes()).isEqualTo(LIMIT);
-          assertThat(it.df(BehindCase.ROOT).getTotalBytes()).isGreaterThan(2 * LIMIT);
-          assertThat(it.fill(it.second, OTHER, "e")).isEqualTo(2 * BLOCKS);
-        });
+    play(it -> {
+      it.set(bytes(LIMIT).setEachUser(true));
+      it.set(bytes(2 * LIMIT).setUser(OTHER.getUid()));
+      assertThat(it.fill(it.first, BehindCase.USER, "a")).isEqualTo(BLOCKS);
+      assertThat(it.fill(it.first, OTHER, "b")).isEqualTo(2 * BLOCKS);
+      assertThat(it.fill(it.first, BehindCase.ROOT, "c")).isEqualTo(Stage.BLOCKS_MAX);
+      it.pass(3);
+      assertThat(it.fill(it.second, OTHER, "d")).isZero();
+      it.run(it.second, () -> it.second.vfs().unlink(OTHER, it.directory, BehindCase.name("b")));
+      assertThat(it.df(OTHER).getAvailableBytes()).isEqualTo(2 * LIMIT);
+      assertThat(it.df(BehindCase.USER).getAvailableBytes()).isZero();
+      assertThat(it.df(BehindCase.USER).getTotalBytes()).isEqualTo(LIMIT);
+      assertThat(it.df(BehindCase.ROOT).getTotalBytes()).isGreaterThan(2 * LIMIT);
+      assertThat(it.fill(it.second, OTHER, "e")).isEqualTo(2 * BLOCKS);
+    });
   }
 
   @Test
@@ -171,19 +169,18 @@ class AccountLimitsTest {
   void tarFarFromItsLimitsNeedsNoMoreEntriesOrMessages() {
     List<Map<String, Long>> costs = new ArrayList<>();
     for (boolean limited : List.of(false, true)) {
-      play(
-          it -> {
-            if (limited) {
-              it.set(bytes(1L << 30).setMaxFiles(1_000_000).setEachUser(true));
-              it.set(bytes(1L << 30).setGroup(BehindCase.USER.getGid()));
-              it.set(bytes(1L << 30).setMaxFiles(1_000_000).setDirectory("d"));
-              it.set(bytes(4096).setMaxFiles(1).setUser(OTHER.getUid()));
-            }
-            // The first limit of a directory costs each mount its cached names, once.
-            it.untar("warm", 20, 1);
-            it.pass(60 - it.cluster.time().nowNs() / 1e9 % 30);
-            costs.add(it.costOfUntar());
-          });
+      play(it -> {
+        if (limited) {
+          it.set(bytes(1L << 30).setMaxFiles(1_000_000).setEachUser(true));
+          it.set(bytes(1L << 30).setGroup(BehindCase.USER.getGid()));
+          it.set(bytes(1L << 30).setMaxFiles(1_000_000).setDirectory("d"));
+          it.set(bytes(4096).setMaxFiles(1).setUser(OTHER.getUid()));
+        }
+        // The first limit of a directory costs each mount its cached names, once.
+        it.untar("warm", 20, 1);
+        it.pass(60 - it.cluster.time().nowNs() / 1e9 % 30);
+        costs.add(it.costOfUntar());
+      });
     }
     System.out.println("without and with limits: " + costs);
     assertThat(costs.get(0)).containsKey("APPLY_CHANGES");

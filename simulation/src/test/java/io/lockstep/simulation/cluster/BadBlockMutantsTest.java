@@ -212,11 +212,10 @@ class BadBlockMutantsTest {
 
   private static String caught(String type, String piece, String replacement, Scene scene) {
     return Patch.of("io.lockstep.storage." + type, piece, replacement)
-        .assertCaughtBy(
-            () -> {
-              try (BadBlocksTest test = new BadBlocksTest()) {
-                scene.play(test);
-              }
-            });
+        .assertCaughtBy(() -> {
+          try (BadBlocksTest test = new BadBlocksTest()) {
+            scene.play(test);
+          }
+        });
   }
 }

@@ -43,21 +43,19 @@ class BrokenLoanTest {
       image.write(IMAGE, 0, BLOCK, true);
       image.pass(3);
       AtomicLong borrower = new AtomicLong();
-      image.refuse(
-          (host, request) -> {
-            borrower.compareAndSet(0, request.getListSharedBlocks().getInode());
-            return request.hasHashObject() && request.getHashObject().getInode() == borrower.get();
-          });
+      image.refuse((host, request) -> {
+        borrower.compareAndSet(0, request.getListSharedBlocks().getInode());
+        return request.hasHashObject() && request.getHashObject().getInode() == borrower.get();
+      });
       image.storage(3).start();
       image.cluster.await("a comparison after a loan", 20, () -> image.refusals() > 0);
       boolean marked = isMarkedAfterAPowerCut(image, borrower.get());
 
       AtomicBoolean compared = new AtomicBoolean();
-      image.refuse(
-          (host, request) -> {
-            compared.compareAndSet(false, request.hasHashObject());
-            return compared.get() && request.hasListMarks();
-          });
+      image.refuse((host, request) -> {
+        compared.compareAndSet(false, request.hasHashObject());
+        return compared.get() && request.hasListMarks();
+      });
       image.pass(10);
       assertThat(isMarkedAfterAPowerCut(image, borrower.get())).as("once it is whole").isFalse();
 

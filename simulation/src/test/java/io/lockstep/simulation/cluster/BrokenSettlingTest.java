@@ -122,9 +122,8 @@ class BrokenSettlingTest {
       Delays.Delay copies = dieIn(it, delays, file -> file.truncate(9 << 20));
 
       assertThat(copies.late()).isEmpty();
-      it.second.run(
-          file ->
-              assertThat(file.mount.vfs().attributes(file.inode()).getSize()).isEqualTo(9 << 20));
+      it.second.run(file ->
+          assertThat(file.mount.vfs().attributes(file.inode()).getSize()).isEqualTo(9 << 20));
       it.cluster.storages().get(0).kill(false);
       // The others refuse this unless they have that length (I15).
       it.second.run(file -> file.append("end").fsync());
@@ -155,9 +154,8 @@ class BrokenSettlingTest {
   private static Delays.Delay dieInNext(SizeCase it, Delays delays, SizeCase.Steps change) {
     String source = it.cluster.storages().get(0).address();
     Delays.Delay lost =
-        delays.delay(
-            (to, request) ->
-                (request.hasWriteObject() || request.hasTruncateObject()) && !to.equals(source));
+        delays.delay((to, request) ->
+            (request.hasWriteObject() || request.hasTruncateObject()) && !to.equals(source));
     Delays.Delay copies = delays.delay((to, request) -> request.hasPullObject());
     it.first.start(change);
     it.pass(0.2);

@@ -17,11 +17,10 @@ class BusyBufferTest {
       it.first.start(file -> file.write(0, "c"));
       it.pass(0.1);
       AtomicBoolean truncated = new AtomicBoolean();
-      it.first.start(
-          file -> {
-            file.truncate(1);
-            truncated.set(true);
-          });
+      it.first.start(file -> {
+        file.truncate(1);
+        truncated.set(true);
+      });
       it.pass(0.1);
       it.holdNoMore();
       it.cluster.people().after(0, "the first write", () -> keepWriting(it));

@@ -89,11 +89,10 @@ class BusyFileTest extends SharingCase {
 
     assertNoneStarves(
         cluster.mounts().stream()
-            .map(
-                mount ->
-                    reopening
-                        ? new Program(mount, MS, 0, () -> appendLine(mount))
-                        : writing(mount, () -> Files.APPEND, LINE_BYTES))
+            .map(mount ->
+                reopening
+                    ? new Program(mount, MS, 0, () -> appendLine(mount))
+                    : writing(mount, () -> Files.APPEND, LINE_BYTES))
             .toList());
   }
 

@@ -39,9 +39,8 @@ class BusyMemberTest {
     Crowd(int mounts) {
       Variants variants =
           Variants.production()
-              .withPeers(
-                  (role, peers) ->
-                      role.equals("mount") ? to -> crowded(to, peers.peer(to)) : peers);
+              .withPeers((role, peers) ->
+                  role.equals("mount") ? to -> crowded(to, peers.peer(to)) : peers);
       cluster = new Cluster(1, 3, mounts, variants);
       cluster.start(3);
       for (MountNode mount : cluster.mounts()) {

@@ -99,21 +99,20 @@ class ChangingDirectoryTest extends ReadersCase {
     on(
         writer,
         () ->
-            resultOf(
-                () -> {
-                  long inode = vfs.lookup(root, name).getInode();
-                  switch (kind) {
-                    case 0 -> vfs.unlink(ROOT, root, name);
-                    case 1, 2 ->
-                        vfs.rename(
-                            ROOT, root, name, root, other, new RenameMode(false, kind == 2, false));
-                    case 3 -> vfs.link(ROOT, inode, root, other);
-                    default ->
-                        vfs.setAttributes(
-                            ROOT, inode, new AttributeChange().mode(random.nextInt(0777)));
-                  }
-                  return inode;
-                }));
+            resultOf(() -> {
+              long inode = vfs.lookup(root, name).getInode();
+              switch (kind) {
+                case 0 -> vfs.unlink(ROOT, root, name);
+                case 1, 2 ->
+                    vfs.rename(
+                        ROOT, root, name, root, other, new RenameMode(false, kind == 2, false));
+                case 3 -> vfs.link(ROOT, inode, root, other);
+                default ->
+                    vfs.setAttributes(
+                        ROOT, inode, new AttributeChange().mode(random.nextInt(0777)));
+              }
+              return inode;
+            }));
   }
 
   /** All that a mount says of the directory, asked in a random order. */

@@ -47,12 +47,11 @@ class ClusterTimeTest {
   private long diskTimeNs;
 
   private void start(long seed, Variants variants) {
-    variants.withHandlers(
-        (role, handler) ->
-            !role.startsWith("storage")
-                ? handler
-                : (request, payload, responder) ->
-                    handler.onRequest(request, payload, dating(responder)));
+    variants.withHandlers((role, handler) ->
+        !role.startsWith("storage")
+            ? handler
+            : (request, payload, responder) ->
+                handler.onRequest(request, payload, dating(responder)));
     it = new SizeCase(seed, 3, variants.withSegments(SEGMENT));
     it.first.stat();
     it.second.stat();

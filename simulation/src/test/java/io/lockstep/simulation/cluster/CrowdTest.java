@@ -164,10 +164,8 @@ class CrowdTest extends ReadersCase {
   @Test
   void aNoticeForEachHolderAndChangeIsCaught() {
     Patch.of(NameLeases.class, "notices > NOTICES_MAX", "false")
-        .assertCaughtBy(
-            () ->
-                assertThat(new CrowdTest().costOfOutputs(200, Order.AT_ONCE))
-                    .isLessThan(MESSAGES_MAX));
+        .assertCaughtBy(() ->
+            assertThat(new CrowdTest().costOfOutputs(200, Order.AT_ONCE)).isLessThan(MESSAGES_MAX));
   }
 
   /** The files of 40 mounts would not fit if each lease counted as a file of its own. */
@@ -198,10 +196,9 @@ class CrowdTest extends ReadersCase {
 
   private void startSmallMaster(int mounts) {
     variants =
-        variants.withLockd(
-            (agent, times) ->
-                new LockdServer(
-                    agent, times, LeaseLimits.of(times, 2 << 20), () -> LeaseRules.PRODUCTION));
+        variants.withLockd((agent, times) ->
+            new LockdServer(
+                agent, times, LeaseLimits.of(times, 2 << 20), () -> LeaseRules.PRODUCTION));
     start(mounts);
   }
 

@@ -52,12 +52,11 @@ class CutMutantsTest {
   void isCaught(Mutant mutant) {
     String failure =
         Patch.of("io.lockstep." + mutant.type, mutant.piece, mutant.replacement)
-            .assertCaughtBy(
-                () -> {
-                  try (CutsTest test = new CutsTest()) {
-                    scene(mutant).accept(test);
-                  }
-                });
+            .assertCaughtBy(() -> {
+              try (CutsTest test = new CutsTest()) {
+                scene(mutant).accept(test);
+              }
+            });
     System.out.println(mutant + ": " + failure.replaceAll("\\s+", " "));
   }
 }

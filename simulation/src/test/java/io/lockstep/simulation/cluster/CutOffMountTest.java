@@ -54,12 +54,11 @@ class CutOffMountTest {
         Request.newBuilder()
             .setCreateSnapshot(CreateSnapshot.newBuilder().setVolume("volume").setName("s")));
     run(() -> mount.vfs().files().fsync(handle, true));
-    run(
-        () ->
-            mount
-                .vfs()
-                .files()
-                .createTemporary(Caller.getDefaultInstance(), root, 0600, OpenMode.READ_WRITE));
+    run(() ->
+        mount
+            .vfs()
+            .files()
+            .createTemporary(Caller.getDefaultInstance(), root, 0600, OpenMode.READ_WRITE));
     assertThat(applications.codes()).containsOnly(ErrorCode.OK);
     lost = request -> true;
     pass(15);

@@ -64,10 +64,9 @@ class CutsTest implements AutoCloseable {
   /** Counts round trips: each lets all requests pass that wait. The mount still has all leases. */
   private int stepsToCut(int segments) {
     it.pass(8);
-    it.first.run(
-        file ->
-            file.write(0, "x".repeat((2 + segments) * SEGMENT))
-                .write(0, "y".repeat((2 + segments) * SEGMENT)));
+    it.first.run(file ->
+        file.write(0, "x".repeat((2 + segments) * SEGMENT))
+            .write(0, "y".repeat((2 + segments) * SEGMENT)));
     AtomicInteger waiting = new AtomicInteger();
     it.hold(request -> !request.hasRenewSession() && waiting.incrementAndGet() > 0);
     CompletableFuture<Attributes> cut = new CompletableFuture<>();
@@ -151,9 +150,8 @@ class CutsTest implements AutoCloseable {
     snapshot();
     cutWithRest(2);
     backups.add(backup());
-    it.first.run(
-        file ->
-            file.write(3 * SEGMENT, "a").write(10 * SEGMENT, "b").truncate(12 * SEGMENT).fsync());
+    it.first.run(file ->
+        file.write(3 * SEGMENT, "a").write(10 * SEGMENT, "b").truncate(12 * SEGMENT).fsync());
     assertThat(pieces()).isEqualTo("xx.a......b.");
     it.restore(backups.get(moment));
     assertThat(pieces()).isEqualTo("xx.a......b.");
@@ -166,17 +164,16 @@ class CutsTest implements AutoCloseable {
   /** What the snapshot has kept is in lost+found, where it can be deleted. */
   private long foundBytes() {
     AtomicLong bytes = new AtomicLong();
-    it.first.run(
-        file -> {
-          Vfs vfs = file.mount.vfs();
-          if (BehindCase.list(file.mount, vfs.options().root()).contains("lost+found")) {
-            long found =
-                vfs.lookup(vfs.options().root(), ByteString.copyFromUtf8("lost+found")).getInode();
-            for (String name : BehindCase.list(file.mount, found)) {
-              bytes.addAndGet(Convert.allocated(vfs.lookup(found, ByteString.copyFromUtf8(name))));
-            }
-          }
-        });
+    it.first.run(file -> {
+      Vfs vfs = file.mount.vfs();
+      if (BehindCase.list(file.mount, vfs.options().root()).contains("lost+found")) {
+        long found =
+            vfs.lookup(vfs.options().root(), ByteString.copyFromUtf8("lost+found")).getInode();
+        for (String name : BehindCase.list(file.mount, found)) {
+          bytes.addAndGet(Convert.allocated(vfs.lookup(found, ByteString.copyFromUtf8(name))));
+        }
+      }
+    });
     return bytes.get();
   }
 
@@ -257,10 +254,9 @@ class CutsTest implements AutoCloseable {
       long backup = backup();
       snapshot();
       left.set(sent);
-      it.hold(
-          request ->
-              (request.hasPreOp() || request.hasSetAttributes() || request.hasTruncateObject())
-                  && left.decrementAndGet() < 0);
+      it.hold(request ->
+          (request.hasPreOp() || request.hasSetAttributes() || request.hasTruncateObject())
+              && left.decrementAndGet() < 0);
       it.first.start(file -> file.truncate(SEGMENT + 1));
       it.pass(0.3);
       it.first.mount.host().crash();
@@ -285,15 +281,14 @@ class CutsTest implements AutoCloseable {
   @Tag("soak")
   void mountAsksForEachStepIfTooManySegmentsStay() {
     Patch.of("io.lockstep.metadata.namespace.Cutting", "16_384", "0")
-        .run(
-            () -> {
-              try (CutsTest test = new CutsTest()) {
-                test.fill(9);
-                test.it.first.run(file -> file.truncate(2 * SEGMENT));
-                assertThat(test.stored().getLayout().getAllocated()).isEqualTo(SEGMENT);
-                test.cutIsWholeOrAbsentWheneverAllLosePower(false);
-              }
-            });
+        .run(() -> {
+          try (CutsTest test = new CutsTest()) {
+            test.fill(9);
+            test.it.first.run(file -> file.truncate(2 * SEGMENT));
+            assertThat(test.stored().getLayout().getAllocated()).isEqualTo(SEGMENT);
+            test.cutIsWholeOrAbsentWheneverAllLosePower(false);
+          }
+        });
   }
 
   private void fill(int pieces) {
@@ -316,13 +311,12 @@ class CutsTest implements AutoCloseable {
 
   private String pieces() {
     StringBuilder shown = new StringBuilder();
-    it.second.run(
-        file -> {
-          byte[] bytes = file.read(0, 64 * SEGMENT);
-          for (int at = 0; at < bytes.length; at += SEGMENT) {
-            shown.append(bytes[at] == 0 ? '.' : (char) bytes[at]);
-          }
-        });
+    it.second.run(file -> {
+      byte[] bytes = file.read(0, 64 * SEGMENT);
+      for (int at = 0; at < bytes.length; at += SEGMENT) {
+        shown.append(bytes[at] == 0 ? '.' : (char) bytes[at]);
+      }
+    });
     return shown.toString();
   }
 

@@ -37,36 +37,33 @@ class DataSyncTest {
   }
 
   private static void overwriteAndSync() {
-    play(
-        it -> {
-          assertThat(it.asked(() -> it.write(0, Durability.DATA))).isEqualTo(thrice("write DATA"));
-          assertThat(it.asked(() -> it.files.fsync(it.handle, false))).isEmpty();
-          assertThat(it.asked(() -> it.files.fsync(it.handle, true)))
-              .isEqualTo(thrice("sync with times"));
-        });
+    play(it -> {
+      assertThat(it.asked(() -> it.write(0, Durability.DATA))).isEqualTo(thrice("write DATA"));
+      assertThat(it.asked(() -> it.files.fsync(it.handle, false))).isEmpty();
+      assertThat(it.asked(() -> it.files.fsync(it.handle, true)))
+          .isEqualTo(thrice("sync with times"));
+    });
   }
 
   @Test
   void fullSyncLeavesNothingToFsync() {
-    play(
-        it -> {
-          assertThat(it.asked(() -> it.write(0, Durability.DATA_AND_TIMES)))
-              .isEqualTo(thrice("write DATA_AND_TIMES"));
-          assertThat(it.asked(() -> it.files.fsync(it.handle, true))).isEmpty();
-        });
+    play(it -> {
+      assertThat(it.asked(() -> it.write(0, Durability.DATA_AND_TIMES)))
+          .isEqualTo(thrice("write DATA_AND_TIMES"));
+      assertThat(it.asked(() -> it.files.fsync(it.handle, true))).isEmpty();
+    });
   }
 
   @Test
   void onlyFsyncTellsTheMasterOfTheWriteAfterAChosenTime() {
-    play(
-        it -> {
-          AttributeChange old =
-              new AttributeChange().mtime(Timestamp.newBuilder().setSeconds(1).build());
-          it.asked(() -> it.first.vfs().setAttributes(BehindCase.ROOT, it.inode, old));
+    play(it -> {
+      AttributeChange old =
+          new AttributeChange().mtime(Timestamp.newBuilder().setSeconds(1).build());
+      it.asked(() -> it.first.vfs().setAttributes(BehindCase.ROOT, it.inode, old));
 
-          assertThat(it.asked(() -> it.write(0, Durability.DATA))).isEqualTo(thrice("write DATA"));
-          assertThat(it.asked(() -> it.files.fsync(it.handle, true))).contains("report");
-        });
+      assertThat(it.asked(() -> it.write(0, Durability.DATA))).isEqualTo(thrice("write DATA"));
+      assertThat(it.asked(() -> it.files.fsync(it.handle, true))).contains("report");
+    });
   }
 
   @Test
@@ -80,65 +77,59 @@ class DataSyncTest {
   }
 
   private static void appendAndCutThePower() {
-    play(
-        it -> {
-          assertThat(it.asked(() -> it.write(Files.APPEND, Durability.DATA)))
-              .doesNotContain("report");
-          it.first.host().crash();
-          it.cluster.storages().forEach(StorageNode::killLosingUnsynced);
-          it.cluster.storages().forEach(StorageNode::start);
-          it.pass(30);
+    play(it -> {
+      assertThat(it.asked(() -> it.write(Files.APPEND, Durability.DATA))).doesNotContain("report");
+      it.first.host().crash();
+      it.cluster.storages().forEach(StorageNode::killLosingUnsynced);
+      it.cluster.storages().forEach(StorageNode::start);
+      it.pass(30);
 
-          List<String> found = new ArrayList<>();
-          it.run(
-              it.second,
-              () -> {
-                Files files = it.second.vfs().files();
-                ByteBuffer end = ByteBuffer.allocate(2 * PAGE_BYTES);
-                files.read(files.open(BehindCase.ROOT, it.inode, OpenMode.READ), FILE_BYTES, end);
-                found.add(ByteString.copyFrom(end.flip()).toStringUtf8());
-              });
-          assertThat(found).containsExactly("x".repeat(PAGE_BYTES));
-        });
+      List<String> found = new ArrayList<>();
+      it.run(
+          it.second,
+          () -> {
+            Files files = it.second.vfs().files();
+            ByteBuffer end = ByteBuffer.allocate(2 * PAGE_BYTES);
+            files.read(files.open(BehindCase.ROOT, it.inode, OpenMode.READ), FILE_BYTES, end);
+            found.add(ByteString.copyFrom(end.flip()).toStringUtf8());
+          });
+      assertThat(found).containsExactly("x".repeat(PAGE_BYTES));
+    });
   }
 
   @Test
   void theFifthDirectWriteTakesItsSyncAlong() {
     for (boolean times : new boolean[] {false, true}) {
-      play(
-          it -> {
-            it.learn(times);
-            String write = times ? "write DATA_AND_TIMES" : "write DATA";
-            assertThat(it.asked(() -> it.write(0, Durability.RECEIVED))).isEqualTo(thrice(write));
-            assertThat(it.asked(() -> it.files.fsync(it.handle, times))).isEmpty();
-          });
+      play(it -> {
+        it.learn(times);
+        String write = times ? "write DATA_AND_TIMES" : "write DATA";
+        assertThat(it.asked(() -> it.write(0, Durability.RECEIVED))).isEqualTo(thrice(write));
+        assertThat(it.asked(() -> it.files.fsync(it.handle, times))).isEmpty();
+      });
     }
   }
 
   @Test
   void aWrongGuessCostsOneFlushAndNoSyncIsMissed() {
-    play(
-        it -> {
-          it.learn(/* times= */ false);
-          assertThat(it.asked(() -> it.write(0, Durability.RECEIVED)))
-              .isEqualTo(thrice("write DATA"));
-          assertThat(it.asked(() -> it.write(0, Durability.RECEIVED)))
-              .isEqualTo(thrice("write RECEIVED"));
-          assertThat(it.asked(() -> it.files.fsync(it.handle, false))).isEqualTo(thrice("sync"));
-          assertThat(it.asked(() -> it.write(0, Durability.RECEIVED)))
-              .isEqualTo(thrice("write RECEIVED"));
-        });
+    play(it -> {
+      it.learn(/* times= */ false);
+      assertThat(it.asked(() -> it.write(0, Durability.RECEIVED))).isEqualTo(thrice("write DATA"));
+      assertThat(it.asked(() -> it.write(0, Durability.RECEIVED)))
+          .isEqualTo(thrice("write RECEIVED"));
+      assertThat(it.asked(() -> it.files.fsync(it.handle, false))).isEqualTo(thrice("sync"));
+      assertThat(it.asked(() -> it.write(0, Durability.RECEIVED)))
+          .isEqualTo(thrice("write RECEIVED"));
+    });
   }
 
   @Test
   void aGuessedDataSyncLeavesTheTimesToFsync() {
-    play(
-        it -> {
-          it.learn(/* times= */ false);
-          it.asked(() -> it.write(0, Durability.RECEIVED));
-          assertThat(it.asked(() -> it.files.fsync(it.handle, true)))
-              .isEqualTo(thrice("sync with times"));
-        });
+    play(it -> {
+      it.learn(/* times= */ false);
+      it.asked(() -> it.write(0, Durability.RECEIVED));
+      assertThat(it.asked(() -> it.files.fsync(it.handle, true)))
+          .isEqualTo(thrice("sync with times"));
+    });
   }
 
   private static List<String> thrice(String request) {

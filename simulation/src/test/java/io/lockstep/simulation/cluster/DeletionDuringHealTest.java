@@ -37,12 +37,11 @@ class DeletionDuringHealTest {
   }
 
   private void delete() {
-    it.first.run(
-        file -> {
-          file.files().release(file.handle());
-          Vfs vfs = file.mount.vfs();
-          vfs.unlink(Caller.getDefaultInstance(), vfs.options().root(), BehindCase.name("file"));
-        });
+    it.first.run(file -> {
+      file.files().release(file.handle());
+      Vfs vfs = file.mount.vfs();
+      vfs.unlink(Caller.getDefaultInstance(), vfs.options().root(), BehindCase.name("file"));
+    });
     it.pass(30);
   }
 

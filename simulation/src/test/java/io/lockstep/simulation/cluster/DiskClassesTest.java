@@ -64,58 +64,54 @@ class DiskClassesTest {
 
   @Test
   void ordersThatAClassCannotCarryOutAreRefused() {
-    withClasses(
-        () -> {
-          assertThat(ask(create("sdd", 2)).getMessage()).contains("'sdd'", "are hdd, ssd");
-          assertThat(ask(choose("SSD")).getMessage()).contains("'SSD'", "are hdd, ssd");
-          assertThat(ask(create("ssd", 3)).getMessage()).contains("expected 3, found 2");
-          assertThat(Replies.code(ask(assign(0, "a b")))).isEqualTo(ErrorCode.INVALID_ARGUMENT);
-          ok(create("ssd", 2));
-          assertThat(
-                  ask(Request.newBuilder()
-                          .setRetireDaemon(RetireDaemon.newBuilder().setDaemon(id(0))))
-                      .getMessage())
-              .contains("cannot be emptied", "class ssd");
-        });
+    withClasses(() -> {
+      assertThat(ask(create("sdd", 2)).getMessage()).contains("'sdd'", "are hdd, ssd");
+      assertThat(ask(choose("SSD")).getMessage()).contains("'SSD'", "are hdd, ssd");
+      assertThat(ask(create("ssd", 3)).getMessage()).contains("expected 3, found 2");
+      assertThat(Replies.code(ask(assign(0, "a b")))).isEqualTo(ErrorCode.INVALID_ARGUMENT);
+      ok(create("ssd", 2));
+      assertThat(
+              ask(Request.newBuilder().setRetireDaemon(RetireDaemon.newBuilder().setDaemon(id(0))))
+                  .getMessage())
+          .contains("cannot be emptied", "class ssd");
+    });
   }
 
   @Test
   void volumeAndItsCloneAreInTheClassThatARestartedDiskKeeps() {
-    withClasses(
-        () -> {
-          cluster.storages().get(0).kill(false);
-          cluster.storages().get(0).start();
-          pass(3);
-          ok(create("ssd", 2));
-          assertOnSsds("db");
-          ok(
-              Request.newBuilder()
-                  .setCreateSnapshot(CreateSnapshot.newBuilder().setVolume("db").setName("s")));
-          ok(
-              Request.newBuilder()
-                  .setCloneSnapshot(
-                      CloneSnapshot.newBuilder()
-                          .setVolume("db")
-                          .setName("s")
-                          .setNewVolume("clone")
-                          .setRequestId(1)));
-          assertOnSsds("clone");
-        });
+    withClasses(() -> {
+      cluster.storages().get(0).kill(false);
+      cluster.storages().get(0).start();
+      pass(3);
+      ok(create("ssd", 2));
+      assertOnSsds("db");
+      ok(
+          Request.newBuilder()
+              .setCreateSnapshot(CreateSnapshot.newBuilder().setVolume("db").setName("s")));
+      ok(
+          Request.newBuilder()
+              .setCloneSnapshot(
+                  CloneSnapshot.newBuilder()
+                      .setVolume("db")
+                      .setName("s")
+                      .setNewVolume("clone")
+                      .setRequestId(1)));
+      assertOnSsds("clone");
+    });
   }
 
   @Test
   void mountedVolumeGrowsAndCountsSpaceOnlyInItsClass() {
-    withClasses(
-        () -> {
-          long all = freeBytes();
-          ok(choose("ssd"));
-          assertThat(freeBytes()).isPositive().isLessThan(all / 5);
-          pass(40);
-          assertOnSsds("volume");
-          assertThat(volume("volume").getSetsCount()).isLessThanOrEqualTo(3);
-          ok(choose(""));
-          assertThat(freeBytes()).isGreaterThan(all / 2);
-        });
+    withClasses(() -> {
+      long all = freeBytes();
+      ok(choose("ssd"));
+      assertThat(freeBytes()).isPositive().isLessThan(all / 5);
+      pass(40);
+      assertOnSsds("volume");
+      assertThat(volume("volume").getSetsCount()).isLessThanOrEqualTo(3);
+      ok(choose(""));
+      assertThat(freeBytes()).isGreaterThan(all / 2);
+    });
   }
 
   @Test

@@ -53,9 +53,8 @@ class ForeignSyncTest {
       it.second.run(file -> file.append("new"));
       it.hold(Request::hasAcquireLease);
 
-      it.first.run(
-          file ->
-              assertThat(file.mount.vfs().awaitWriteBack(TimeUnit.SECONDS.toNanos(2))).isTrue());
+      it.first.run(file ->
+          assertThat(file.mount.vfs().awaitWriteBack(TimeUnit.SECONDS.toNanos(2))).isTrue());
     }
   }
 

@@ -100,10 +100,8 @@ class ForkTest {
       LogPosition undisturbed = masters.read(state -> Lineage.position(state, Long.MAX_VALUE));
       Cluster.Condition forked =
           () ->
-              masters.read(
-                  state ->
-                      Lineage.haveForked(
-                          undisturbed, Lineage.position(state, masters.appliedIndex())));
+              masters.read(state ->
+                  Lineage.haveForked(undisturbed, Lineage.position(state, masters.appliedIndex())));
       it.pass(10);
       assertThat(forked.holds()).isFalse();
 

@@ -82,12 +82,11 @@ class FormerMemberRepairTest implements AutoCloseable {
                     "io.lockstep.storage.store.ReplicaDb",
                     "batch.rows().deleteRange(DbKeys.ofSet(kind, set),",
                     "if (kind != DbKeys.REPAIRING) batch.rows().deleteRange(DbKeys.ofSet(kind, set),")
-                .assertCaughtBy(
-                    () -> {
-                      try (FormerMemberRepairTest test = new FormerMemberRepairTest()) {
-                        test.recordEndsWithItsReplica();
-                      }
-                    }))
+                .assertCaughtBy(() -> {
+                  try (FormerMemberRepairTest test = new FormerMemberRepairTest()) {
+                    test.recordEndsWithItsReplica();
+                  }
+                }))
         .contains("wrong blocks of the new replica");
   }
 

@@ -43,17 +43,16 @@ class GatheredWorkTest {
 
   /** A machine has a master and a member. On ext4, the sync of a member costs two flushes. */
   private static void saveForTenSeconds() {
-    play(
-        it -> {
-          it.save(SAVES);
-          long entriesBefore = it.masterLog.appliedIndex();
-          long syncsBefore = it.cluster.storages().get(0).disk().syncs();
-          it.save(SAVES);
+    play(it -> {
+      it.save(SAVES);
+      long entriesBefore = it.masterLog.appliedIndex();
+      long syncsBefore = it.cluster.storages().get(0).disk().syncs();
+      it.save(SAVES);
 
-          long entries = it.masterLog.appliedIndex() - entriesBefore;
-          long syncs = it.cluster.storages().get(0).disk().syncs() - syncsBefore;
-          assertThat(entries + 2 * syncs).isBetween(4L * SAVES, 4L * SAVES + SAVES / 2);
-        });
+      long entries = it.masterLog.appliedIndex() - entriesBefore;
+      long syncs = it.cluster.storages().get(0).disk().syncs() - syncsBefore;
+      assertThat(entries + 2 * syncs).isBetween(4L * SAVES, 4L * SAVES + SAVES / 2);
+    });
   }
 
   @Test
@@ -64,38 +63,35 @@ class GatheredWorkTest {
   }
 
   private static void overwriteBesideSaves() {
-    play(
-        it -> {
-          Files.Created[] image = {null};
-          it.run(it.first, () -> image[0] = it.create("image", PAGE_BYTES));
-          long inode = image[0].attributes().getInode();
-          List<Request> syncs = new ArrayList<>();
-          it.forge =
-              request -> {
-                if (request.getSyncObjects().getInodesList().contains(inode)) {
-                  syncs.add(request);
-                }
-                return null;
-              };
-          for (int i = 0; i < 10; i++) {
-            it.save(17);
-            it.run(
-                it.first, () -> it.files.write(image[0].handle(), 0, ByteBuffer.allocate(1), true));
-          }
+    play(it -> {
+      Files.Created[] image = {null};
+      it.run(it.first, () -> image[0] = it.create("image", PAGE_BYTES));
+      long inode = image[0].attributes().getInode();
+      List<Request> syncs = new ArrayList<>();
+      it.forge =
+          request -> {
+            if (request.getSyncObjects().getInodesList().contains(inode)) {
+              syncs.add(request);
+            }
+            return null;
+          };
+      for (int i = 0; i < 10; i++) {
+        it.save(17);
+        it.run(it.first, () -> it.files.write(image[0].handle(), 0, ByteBuffer.allocate(1), true));
+      }
 
-          assertThat(syncs).as("one post-op on three members").hasSize(3);
-        });
+      assertThat(syncs).as("one post-op on three members").hasSize(3);
+    });
   }
 
   @Test
   void smallFileWaitsForTheNextBatchOfTheReaper() {
-    play(
-        it -> {
-          long inode = it.removeDuringRest(PAGE_BYTES);
-          assertThat(it.exists(inode)).isTrue();
-          it.pass(3);
-          assertThat(it.exists(inode)).isFalse();
-        });
+    play(it -> {
+      long inode = it.removeDuringRest(PAGE_BYTES);
+      assertThat(it.exists(inode)).isTrue();
+      it.pass(3);
+      assertThat(it.exists(inode)).isFalse();
+    });
   }
 
   @Test
@@ -138,11 +134,10 @@ class GatheredWorkTest {
   }
 
   private static void removeAtOnce(int bytes, Preparation preparation) {
-    play(
-        it -> {
-          preparation.accept(it);
-          assertThat(it.exists(it.removeDuringRest(bytes))).isFalse();
-        });
+    play(it -> {
+      preparation.accept(it);
+      assertThat(it.exists(it.removeDuringRest(bytes))).isFalse();
+    });
   }
 
   private static void play(Consumer<Stage> scene) {

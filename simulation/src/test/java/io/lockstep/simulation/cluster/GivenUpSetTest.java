@@ -148,17 +148,14 @@ class GivenUpSetTest {
     String away = "isStillAway(catalogue, fileSet)";
     assertThat(
             Patch.of(MissingSets.class, away, "true")
-                .assertCaughtBy(
-                    () ->
-                        new GivenUpSetTest()
-                            .fileThatWasUsedWithoutItsSegmentsStaysAsItWas(FeatureLevel.FIFTH)))
+                .assertCaughtBy(() ->
+                    new GivenUpSetTest()
+                        .fileThatWasUsedWithoutItsSegmentsStaysAsItWas(FeatureLevel.FIFTH)))
         .contains("the file after the return");
     assertThat(
             Patch.of(MissingSets.class, away, "false")
-                .assertCaughtBy(
-                    () ->
-                        new GivenUpSetTest()
-                            .belowLevelSixAFileThatNobodyCouldUseGetsItsSegmentsBack()))
+                .assertCaughtBy(() ->
+                    new GivenUpSetTest().belowLevelSixAFileThatNobodyCouldUseGetsItsSegmentsBack()))
         .contains("the file after both returns");
     assertThat(
             Patch.of(MissingSets.class, "? fileSet == set", "? false")
@@ -173,10 +170,8 @@ class GivenUpSetTest {
         List.of("bounds.put(set, nextInode)", "bounds.put(loss.getSet(), loss.getBelowInode())")) {
       assertThat(
               Patch.of(MissingSets.class, forgotten, "{}")
-                  .assertCaughtBy(
-                      () ->
-                          new GivenUpSetTest()
-                              .laterRestoresBringNoOldBytesBack(FeatureLevel.HIGHEST)))
+                  .assertCaughtBy(() ->
+                      new GivenUpSetTest().laterRestoresBringNoOldBytesBack(FeatureLevel.HIGHEST)))
           .contains("the file after later restores");
     }
     assertThat(

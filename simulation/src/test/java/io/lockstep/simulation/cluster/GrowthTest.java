@@ -67,13 +67,12 @@ class GrowthTest {
   void mountThatWritesNamesBehindChangesItsSet() {
     Set<Long> named = new HashSet<>();
     mutant =
-        mutant.andThen(
-            operation ->
-                operation
-                    .getMutation()
-                    .getApplyChanges()
-                    .getChangesList()
-                    .forEach(change -> named.add(change.getSet())));
+        mutant.andThen(operation ->
+            operation
+                .getMutation()
+                .getApplyChanges()
+                .getChangesList()
+                .forEach(change -> named.add(change.getSet())));
     start(3, tiny());
     for (int i = 0; i < 40; i++) {
       write(first, "f" + i);

@@ -85,15 +85,14 @@ class HandoverScenesTest extends BehindCase {
   @ParameterizedTest
   @EnumSource
   void mutantIsCaught(Mutant mutant) {
-    mutant.patch.assertCaughtBy(
-        () -> {
-          HandoverScenesTest test = new HandoverScenesTest();
-          try {
-            mutant.scene.accept(test);
-          } finally {
-            test.close();
-          }
-        });
+    mutant.patch.assertCaughtBy(() -> {
+      HandoverScenesTest test = new HandoverScenesTest();
+      try {
+        mutant.scene.accept(test);
+      } finally {
+        test.close();
+      }
+    });
   }
 
   private static Variants behind() {

@@ -40,13 +40,12 @@ class HealBesideWritersTest {
       healing.kill(false);
       it.first.run(missed);
       it.pass(15);
-      delays.delay(
-          (to, request) -> {
-            if (request.hasStatObject()) {
-              visited.add(request.getStatObject().getInode());
-            }
-            return false;
-          });
+      delays.delay((to, request) -> {
+        if (request.hasStatObject()) {
+          visited.add(request.getStatObject().getInode());
+        }
+        return false;
+      });
       Delays.Delay heal = delays.delayAnswers((to, request) -> request.hasStatObject());
       healing.start();
       it.cluster.await("the heal", 10, () -> !heal.late().isEmpty());

@@ -77,21 +77,19 @@ final class HealCase implements AutoCloseable {
   /** Writes the files, and changes them while a member is away. Returns that member. */
   StorageNode leaveOneBehind() {
     cluster.start(MEMBERS);
-    run(
-        () -> {
-          for (String name : List.of("same", "changed", "grown", "cut", "shared", "deleted")) {
-            write(name, 0, 3 * BLOCK + 100, true);
-          }
-        });
+    run(() -> {
+      for (String name : List.of("same", "changed", "grown", "cut", "shared", "deleted")) {
+        write(name, 0, 3 * BLOCK + 100, true);
+      }
+    });
     kept = model.get(inode("shared"));
     CreateSnapshot.Builder snapshot = CreateSnapshot.newBuilder().setVolume("volume").setName("s");
     ask(cluster.masters().leaderAddress(), Request.newBuilder().setCreateSnapshot(snapshot));
-    run(
-        () -> {
-          write("shared", BLOCK, BLOCK, true);
-          write("torn", 0, 2 * BLOCK, false);
-          mount.vfs().files().flush(files.get("torn").handle());
-        });
+    run(() -> {
+      write("shared", BLOCK, BLOCK, true);
+      write("torn", 0, 2 * BLOCK, false);
+      mount.vfs().files().flush(files.get("torn").handle());
+    });
     StorageNode away = members().get(0);
     away.kill(true);
     run(this::changeEverything);

@@ -81,11 +81,10 @@ class HealDuringSettlingTest {
       it.hold(Request::hasSyncObjects);
       it.first.run(file -> file.write(0, "new"));
       Delay sync =
-          race.delays.delay(
-              (to, request) ->
-                  request.hasSyncObjects()
-                      && !request.getSyncObjects().getAllocated()
-                      && to.equals(race.storage(2).address()));
+          race.delays.delay((to, request) ->
+              request.hasSyncObjects()
+                  && !request.getSyncObjects().getAllocated()
+                  && to.equals(race.storage(2).address()));
       CompletableFuture<Reply> made =
           it.order(
               Request.newBuilder()
@@ -145,14 +144,13 @@ class HealDuringSettlingTest {
       it.pass(2);
       StatObject.Builder copy = StatObject.newBuilder();
       Delay sources =
-          race.delays.delay(
-              (to, request) -> {
-                if (request.hasSettleObject()) {
-                  copy.setSet(request.getSettleObject().getSet())
-                      .setInode(request.getSettleObject().getInode());
-                }
-                return request.hasSettleObject() && !to.equals(healing);
-              });
+          race.delays.delay((to, request) -> {
+            if (request.hasSettleObject()) {
+              copy.setSet(request.getSettleObject().getSet())
+                  .setInode(request.getSettleObject().getInode());
+            }
+            return request.hasSettleObject() && !to.equals(healing);
+          });
       Delay pulls = race.delays.delay((to, request) -> request.hasPullObject());
       Delay report = race.delays.delay((to, request) -> request.hasReportHealed());
       it.first.start(file -> file.append("new"));

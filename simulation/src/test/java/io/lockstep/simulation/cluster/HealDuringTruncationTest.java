@@ -53,9 +53,8 @@ class HealDuringTruncationTest {
     Delays delays = new Delays();
     try (SizeCase it = start(rules, delays)) {
       Delays.Delay heal = healUntil(it, delays, step);
-      delays.delay(
-          (to, request) ->
-              request.hasTruncateObject() && to.equals(it.cluster.storages().get(2).address()));
+      delays.delay((to, request) ->
+          request.hasTruncateObject() && to.equals(it.cluster.storages().get(2).address()));
       dieIn(it, change);
       delays.end(heal, it);
       return it.second.content(START);
@@ -75,9 +74,8 @@ class HealDuringTruncationTest {
     Delays delays = new Delays();
     try (SizeCase it = start(HealRules.DEFAULT, delays)) {
       Delays.Delay heal = healUntil(it, delays, Request.BodyCase.STAT_OBJECT);
-      delays.delay(
-          (to, request) ->
-              request.hasWriteObject() && to.equals(it.cluster.storages().get(2).address()));
+      delays.delay((to, request) ->
+          request.hasWriteObject() && to.equals(it.cluster.storages().get(2).address()));
       dieIn(
           it,
           file -> {
@@ -117,10 +115,9 @@ class HealDuringTruncationTest {
       Set<ByteString> copies = new HashSet<>();
       it.cluster.storages().stream()
           .filter(node -> node != source)
-          .forEach(
-              node ->
-                  it.cluster.ask(
-                      node.address(), hash, reply -> copies.add(reply.getHashObject().getCrcs())));
+          .forEach(node ->
+              it.cluster.ask(
+                  node.address(), hash, reply -> copies.add(reply.getHashObject().getCrcs())));
       it.pass(1);
       assertThat(copies).doesNotContain(ByteString.EMPTY);
       return copies;

@@ -154,10 +154,9 @@ class HungCallsTest {
     cluster.start();
     programs = new SystemCallPrograms(mount);
     rival = new SystemCallPrograms(cluster.mounts().get(1));
-    rival.start(
-        () ->
-            rival.keepOpen(
-                SystemCallPrograms.LOCKED, (inode, handle) -> rival.lock(inode, handle, false)));
+    rival.start(() ->
+        rival.keepOpen(
+            SystemCallPrograms.LOCKED, (inode, handle) -> rival.lock(inode, handle, false)));
     awaitPrograms();
   }
 
@@ -177,15 +176,14 @@ class HungCallsTest {
 
   /** The program writes on while its first bytes are relayed. */
   private void stream() {
-    programs.start(
-        () ->
-            programs.keepOpen(
-                "stream",
-                (inode, handle) -> {
-                  programs.fill(handle, SystemCallPrograms.SEGMENT_BYTES / 2);
-                  mount.fibers().sleep(SECOND_NS / 10);
-                  programs.write(inode, handle);
-                }));
+    programs.start(() ->
+        programs.keepOpen(
+            "stream",
+            (inode, handle) -> {
+              programs.fill(handle, SystemCallPrograms.SEGMENT_BYTES / 2);
+              mount.fibers().sleep(SECOND_NS / 10);
+              programs.write(inode, handle);
+            }));
     awaitPrograms();
   }
 
@@ -200,11 +198,10 @@ class HungCallsTest {
   /** The other mount asks for the size of a file that is written here, then takes the file over. */
   private void share() {
     holdFile("shared");
-    rival.start(
-        () -> {
-          rival.stat("shared");
-          rival.withFile("shared", rival::write);
-        });
+    rival.start(() -> {
+      rival.stat("shared");
+      rival.withFile("shared", rival::write);
+    });
     awaitPrograms();
     programs.start(() -> programs.withFile("shared", programs::read));
     awaitPrograms();
@@ -317,29 +314,27 @@ class HungCallsTest {
 
   /** As after SIGTERM. */
   private void unmount() {
-    programs.start(
-        () -> {
-          long startNs = cluster.time().nowNs();
-          mount.vfs().awaitWriteBack(WRITE_BACK_NS);
-          assertThat(cluster.time().nowNs() - startNs)
-              .as("the write-back before the unmount, in ns")
-              .isLessThanOrEqualTo(WRITE_BACK_NS + SECOND_NS);
-          mount.unmount();
-        });
+    programs.start(() -> {
+      long startNs = cluster.time().nowNs();
+      mount.vfs().awaitWriteBack(WRITE_BACK_NS);
+      assertThat(cluster.time().nowNs() - startNs)
+          .as("the write-back before the unmount, in ns")
+          .isLessThanOrEqualTo(WRITE_BACK_NS + SECOND_NS);
+      mount.unmount();
+    });
     awaitPrograms();
   }
 
   /** Leaves a file open, locked, and with bytes and times that are not written back. */
   private void holdFile(String name) {
-    programs.start(
-        () ->
-            programs.keepOpen(
-                name,
-                (inode, handle) -> {
-                  programs.lock(inode, handle, false);
-                  programs.write(inode, handle);
-                  programs.setTimes(inode, handle);
-                }));
+    programs.start(() ->
+        programs.keepOpen(
+            name,
+            (inode, handle) -> {
+              programs.lock(inode, handle, false);
+              programs.write(inode, handle);
+              programs.setTimes(inode, handle);
+            }));
     awaitPrograms();
   }
 

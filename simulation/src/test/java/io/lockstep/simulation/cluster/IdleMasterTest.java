@@ -147,12 +147,8 @@ class IdleMasterTest {
             .setFreeBytes(94 * TIB);
     cluster.masters().configs().stream()
         .filter(set -> set.memberOn(id(number)) != null)
-        .forEach(
-            set ->
-                beat.addReplicasBuilder()
-                    .setSet(set.set())
-                    .setEpoch(set.epoch())
-                    .setBytes(TIB / 10));
+        .forEach(set ->
+            beat.addReplicasBuilder().setSet(set.set()).setEpoch(set.epoch()).setBytes(TIB / 10));
     return Request.newBuilder().setDaemonHeartbeat(beat).build();
   }
 

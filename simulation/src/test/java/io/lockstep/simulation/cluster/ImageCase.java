@@ -192,9 +192,8 @@ final class ImageCase implements AutoCloseable {
 
   /** The same for a write whose parts reach different members. */
   void dieWriting(long offset, int length, BiPredicate<String, WriteObject> reaches) {
-    refuse(
-        (host, request) ->
-            request.hasWriteObject() && !reaches.test(host, request.getWriteObject()));
+    refuse((host, request) ->
+        request.hasWriteObject() && !reaches.test(host, request.getWriteObject()));
     applications.on(writer(), () -> writeNow(IMAGE, offset, length, false));
     pass(0.5);
     writer().host().crash();

@@ -141,10 +141,9 @@ class InlineScenesTest {
             "io.lockstep.storage.server.objects.ObjectReset",
             "ErrorCode.BUSY",
             "ErrorCode.IO_ERROR")
-        .assertCaughtBy(
-            () ->
-                new InlineScenesTest()
-                    .rowThatIsDamagedEverywhereFailsOnlyItsFile(3, ErrorCode.TIMED_OUT));
+        .assertCaughtBy(() ->
+            new InlineScenesTest()
+                .rowThatIsDamagedEverywhereFailsOnlyItsFile(3, ErrorCode.TIMED_OUT));
   }
 
   /** So answers a member whose log was cut before the row's birth. */
@@ -177,10 +176,9 @@ class InlineScenesTest {
             "io.lockstep.storage.server.objects.ObjectReset",
             "object.audit().stopIfRowIsDamaged()",
             "false")
-        .assertCaughtBy(
-            () ->
-                new InlineScenesTest()
-                    .damagedRowUnderAMarkLosesNothing(3, 0, Damage.FLIPPED_BIT, false));
+        .assertCaughtBy(() ->
+            new InlineScenesTest()
+                .damagedRowUnderAMarkLosesNothing(3, 0, Damage.FLIPPED_BIT, false));
   }
 
   @Test
@@ -220,12 +218,11 @@ class InlineScenesTest {
   void healingMemberBeginsNoRow() {
     Variants stuckHeals =
         Variants.production()
-            .withPeers(
-                (role, peers) ->
-                    address ->
-                        role.equals("storage") && address.startsWith("storage")
-                            ? (request, payload, timeoutNs, onReply) -> {}
-                            : peers.peer(address));
+            .withPeers((role, peers) ->
+                address ->
+                    role.equals("storage") && address.startsWith("storage")
+                        ? (request, payload, timeoutNs, onReply) -> {}
+                        : peers.peer(address));
     try (SizeCase it = new SizeCase(1, 3, stuckHeals)) {
       StorageNode node = it.cluster.storages().get(2);
       node.kill(false);

@@ -96,10 +96,9 @@ class InodeFlagsTest {
   @Test
   void refusalOfEarlierStoresIsCaught() {
     Patch.of("io.lockstep.replication.segments.HeldFlags", "stores.onProtected();", "")
-        .assertCaughtBy(
-            () ->
-                new InodeFlagsTest()
-                    .storesAreTakenUntilTheKernelHasWrittenBackThoseFromBeforeTheFlag(0));
+        .assertCaughtBy(() ->
+            new InodeFlagsTest()
+                .storesAreTakenUntilTheKernelHasWrittenBackThoseFromBeforeTheFlag(0));
   }
 
   @Test

@@ -97,9 +97,8 @@ class InterruptedPiecesTest {
       it.cutPower();
       it.restorePower();
       Delays.Delay segment =
-          delays.delay(
-              (to, request) ->
-                  request.hasSealObject() && request.getSealObject().getInode() != head);
+          delays.delay((to, request) ->
+              request.hasSealObject() && request.getSealObject().getInode() != head);
       Delays.Delay clears = delays.delay((to, request) -> request.hasClearDirty());
       it.cluster.await("the first piece to be settled", 20, () -> clears.late().size() == 3);
       List<StorageNode> members = it.cluster.storages();

@@ -352,21 +352,19 @@ final class KeptBytesScenes extends ReturnStage {
     String rest = end(read(other, theirs)).substring(3);
     end(read(away, handle));
     List<CompletableFuture<?>> drop = new ArrayList<>();
-    away.cacheDropper(
-        (file, waiting, dropped) -> {
-          if (drop.isEmpty()) {
-            drop.add(
-                start(
-                    () -> {
-                      try {
-                        files.write(handle, 0, bytes("d"), Durability.RECEIVED, true);
-                      } finally {
-                        files.write(handle, 1, bytes("e"), Durability.RECEIVED, true);
-                      }
-                    }));
-          }
-          CompletableFuture<?> unused = drop.get(0).whenComplete((done, failed) -> dropped.run());
-        });
+    away.cacheDropper((file, waiting, dropped) -> {
+      if (drop.isEmpty()) {
+        drop.add(
+            start(() -> {
+              try {
+                files.write(handle, 0, bytes("d"), Durability.RECEIVED, true);
+              } finally {
+                files.write(handle, 1, bytes("e"), Durability.RECEIVED, true);
+              }
+            }));
+      }
+      CompletableFuture<?> unused = drop.get(0).whenComplete((done, failed) -> dropped.run());
+    });
     expire();
     assertThat(drop.get(0).isDone()).as("the end of the drop").isEqualTo(!large);
     if (overwritten) {

@@ -29,10 +29,8 @@ class LateAttributesTest {
       it.first.run(file -> file.append("one").truncate(2).append("two").fsync());
       AtomicBoolean asked = new AtomicBoolean();
       Delays.Delay answer =
-          delays.delayAnswers(
-              (to, request) ->
-                  (request.hasGetAttributes() || request.hasSetAttributes())
-                      && !asked.getAndSet(true));
+          delays.delayAnswers((to, request) ->
+              (request.hasGetAttributes() || request.hasSetAttributes()) && !asked.getAndSet(true));
       AtomicLong size = new AtomicLong();
       it.first.start(file -> size.set(attributes(file, call).getSize()));
       it.pass(0.05);

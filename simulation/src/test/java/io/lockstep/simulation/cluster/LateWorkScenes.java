@@ -142,11 +142,10 @@ final class LateWorkScenes extends ReturnStage {
     put(root, "a", "copy of the leaf");
     expire();
     CompletableFuture<?> removal =
-        start(
-            () -> {
-              away.vfs().lookup(branch, name("leaf"));
-              away.vfs().unlink(ROOT, branch, name("leaf"));
-            });
+        start(() -> {
+          away.vfs().lookup(branch, name("leaf"));
+          away.vfs().unlink(ROOT, branch, name("leaf"));
+        });
     exists(other, "a");
     mend();
     assertThat(succeeds(removal)).isFalse();

@@ -58,10 +58,9 @@ class LeaseLimitTest extends ReadersCase {
   @Test
   void programsWaitAtTheLimitAndDoNotFail() {
     variants =
-        variants.withLockd(
-            (agent, times) ->
-                new LockdServer(
-                    agent, times, small(LeaseLimits.of(times)), () -> LeaseRules.PRODUCTION));
+        variants.withLockd((agent, times) ->
+            new LockdServer(
+                agent, times, small(LeaseLimits.of(times)), () -> LeaseRules.PRODUCTION));
     tamperReply =
         reply ->
             reply.hasRenewSession()

@@ -130,11 +130,10 @@ final class LogCase {
       entries++;
     }
     assertThat(found).as("seed %d, %s", seed, when).isEqualTo(expected);
-    answered.forEach(
-        (sequence, position) ->
-            assertThat(found.get((int) (position - 1)))
-                .as("seed %d, %s", seed, when)
-                .isEqualTo(sequence));
+    answered.forEach((sequence, position) ->
+        assertThat(found.get((int) (position - 1)))
+            .as("seed %d, %s", seed, when)
+            .isEqualTo(sequence));
     order = found;
     underWay.clear();
     landed = 0;

@@ -188,13 +188,9 @@ final class LogMachine implements RaftEvents {
   /** Proposes an entry with these sequences. */
   void propose(int number, List<Long> sequences) {
     LogEntry.Builder entry = LogEntry.newBuilder().setVersion(1);
-    sequences.forEach(
-        sequence ->
-            entry.addOperations(
-                LogOperation.newBuilder()
-                    .setSession(1)
-                    .setSequence(sequence)
-                    .setMutation(ANY_CHANGE)));
+    sequences.forEach(sequence ->
+        entry.addOperations(
+            LogOperation.newBuilder().setSession(1).setSequence(sequence).setMutation(ANY_CHANGE)));
     synchronized (this) {
       proposed.put(number, new Proposed());
     }

@@ -228,11 +228,10 @@ class MissingObjectTest {
       breakImage(image, 3);
       restart(image, 3);
       image.storage(1).kill(false);
-      image.refuse(
-          (host, request) ->
-              givenUpBefore
-                  ? request.hasClearPending()
-                  : request.hasStatObject() && host.equals("storage3"));
+      image.refuse((host, request) ->
+          givenUpBefore
+              ? request.hasClearPending()
+              : request.hasStatObject() && host.equals("storage3"));
       image.storage(2).start();
       image.pass(70);
       assertThat(image.state(2).getMissing()).isEqualTo(givenUpBefore);
@@ -362,9 +361,8 @@ class MissingObjectTest {
       spoil(image, 3);
       // Heal puts the second copy aside, and cannot fill the new one before its source is gone.
       image.dieWriting(0, "storage2");
-      image.refuse(
-          (host, request) ->
-              request.hasPullObject() || request.hasSealObject() || request.hasStatObject());
+      image.refuse((host, request) ->
+          request.hasPullObject() || request.hasSealObject() || request.hasStatObject());
       breakImage(image, 2);
       image.storage(2).kill(false);
       image.storage(2).start();

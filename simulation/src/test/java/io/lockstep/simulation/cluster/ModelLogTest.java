@@ -110,74 +110,66 @@ class ModelLogTest extends ReplicatedLogContract {
   @Test
   void logThatForgetsWhatItAnsweredIsNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    new SimLogs() {
-                      @Override
-                      public void kill(ReplicatedLog run) {
-                        super.kill(run);
-                        forgetAll();
-                      }
-                    }))
+            noticed(() ->
+                new SimLogs() {
+                  @Override
+                  public void kill(ReplicatedLog run) {
+                    super.kill(run);
+                    forgetAll();
+                  }
+                }))
         .isPositive();
   }
 
   @Test
   void entryThatIsExecutedTwiceIsNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    events(
-                        owner ->
-                            new Passing(owner) {
-                              @Override
-                              public List<Reply> apply(
-                                  KvTransaction state, LogEntry entry, long index) {
-                                owner.apply(state, entry, index);
-                                return owner.apply(state, entry, index);
-                              }
-                            })))
+            noticed(() ->
+                events(owner ->
+                    new Passing(owner) {
+                      @Override
+                      public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
+                        owner.apply(state, entry, index);
+                        return owner.apply(state, entry, index);
+                      }
+                    })))
         .isPositive();
   }
 
   @Test
   void changesThatAreToldAfterTheAnswerAreNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    events(
-                        owner ->
-                            new Passing(owner) {
-                              private Runnable late = () -> {};
+            noticed(() ->
+                events(owner ->
+                    new Passing(owner) {
+                      private Runnable late = () -> {};
 
-                              @Override
-                              public void onApplied(LogEntry entry, List<Reply> all, long index) {
-                                late.run();
-                                late = () -> owner.onApplied(entry, all, index);
-                              }
-                            })))
+                      @Override
+                      public void onApplied(LogEntry entry, List<Reply> all, long index) {
+                        late.run();
+                        late = () -> owner.onApplied(entry, all, index);
+                      }
+                    })))
         .isPositive();
   }
 
   @Test
   void leadingBeforeEverythingIsExecutedIsNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    events(
-                        owner ->
-                            new Passing(owner) {
-                              private boolean told;
+            noticed(() ->
+                events(owner ->
+                    new Passing(owner) {
+                      private boolean told;
 
-                              @Override
-                              public void onApplied(LogEntry entry, List<Reply> all, long index) {
-                                if (!told) {
-                                  told = true;
-                                  owner.onLeading();
-                                }
-                                owner.onApplied(entry, all, index);
-                              }
-                            })))
+                      @Override
+                      public void onApplied(LogEntry entry, List<Reply> all, long index) {
+                        if (!told) {
+                          told = true;
+                          owner.onLeading();
+                        }
+                        owner.onApplied(entry, all, index);
+                      }
+                    })))
         .isPositive();
   }
 

@@ -25,12 +25,11 @@ class MountSyncTest {
   void bufferedBytesSurviveAPowerCut() {
     try (UnsyncedCase c = new UnsyncedCase(1)) {
       assertThat(c.syncRoot()).isEqualTo(ErrorCode.OK);
-      c.run(
-          () -> {
-            c.files().write(c.handle, 5, ByteBuffer.wrap(new byte[] {'!'}), false);
-            c.mount.vfs().syncFilesystem();
-            c.mount.host().pause(1_000_000_000);
-          });
+      c.run(() -> {
+        c.files().write(c.handle, 5, ByteBuffer.wrap(new byte[] {'!'}), false);
+        c.mount.vfs().syncFilesystem();
+        c.mount.host().pause(1_000_000_000);
+      });
       c.cutPower();
       c.mount.host().crash();
       c.startAll();
@@ -44,13 +43,12 @@ class MountSyncTest {
   void commitWaitsForNothing() {
     try (UnsyncedCase c = new UnsyncedCase(1)) {
       long[] tookNs = new long[1];
-      c.run(
-          () -> {
-            c.files().fsync(c.handle, false);
-            long startNs = c.cluster.time().nowNs();
-            c.mount.vfs().fsyncDirectory(c.mount.vfs().options().root());
-            tookNs[0] = c.cluster.time().nowNs() - startNs;
-          });
+      c.run(() -> {
+        c.files().fsync(c.handle, false);
+        long startNs = c.cluster.time().nowNs();
+        c.mount.vfs().fsyncDirectory(c.mount.vfs().options().root());
+        tookNs[0] = c.cluster.time().nowNs() - startNs;
+      });
       assertThat(tookNs[0]).isZero();
     }
   }
@@ -60,13 +58,12 @@ class MountSyncTest {
     try (UnsyncedCase c = new UnsyncedCase(1)) {
       c.storage(0).disk().syncNs(50_000_000);
       Applications writer =
-          c.begin(
-              () -> {
-                for (int i = 0; i < 2000; i++) {
-                  c.files().write(c.handle, i % 10, ByteBuffer.allocate(1), false);
-                  c.mount.fibers().sleep(1_000_000);
-                }
-              });
+          c.begin(() -> {
+            for (int i = 0; i < 2000; i++) {
+              c.files().write(c.handle, i % 10, ByteBuffer.allocate(1), false);
+              c.mount.fibers().sleep(1_000_000);
+            }
+          });
       c.passMs(10);
       assertThat(c.syncRoot()).isEqualTo(ErrorCode.OK);
       assertThat(writer.codes()).isEmpty();

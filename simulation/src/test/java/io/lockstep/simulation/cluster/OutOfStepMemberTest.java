@@ -48,10 +48,9 @@ class OutOfStepMemberTest {
 
       // The former member has a shorter copy, and would be the first to answer.
       Delays.Delay others =
-          delays.delay(
-              (to, request) ->
-                  request.hasGetSetConfigs()
-                      || (request.hasWriteObject() && !to.equals(last(it).address())));
+          delays.delay((to, request) ->
+              request.hasGetSetConfigs()
+                  || (request.hasWriteObject() && !to.equals(last(it).address())));
       it.first.start(file -> file.append("c").fsync());
       it.pass(1);
       delays.end(others, it);

@@ -50,12 +50,11 @@ final class OutageScenes implements AutoCloseable {
     other = cluster.mounts().get(1);
     vfs = mount.vfs();
     succeed(
-        begin(
-            () -> {
-              handle = Applications.open(mount).handle();
-              append("a");
-              sync();
-            }));
+        begin(() -> {
+          handle = Applications.open(mount).handle();
+          append("a");
+          sync();
+        }));
   }
 
   @Override
@@ -96,11 +95,10 @@ final class OutageScenes implements AutoCloseable {
   void replicasAreTooFew() {
     cluster.storages().get(1).kill(false);
     Call accepted =
-        begin(
-            () -> {
-              append("b");
-              sync();
-            });
+        begin(() -> {
+          append("b");
+          sync();
+        });
     pass(20);
     Call later = begin(() -> append("c"));
     pass(LONG_S - 20);
@@ -114,11 +112,10 @@ final class OutageScenes implements AutoCloseable {
   void onlyReplicaHangs() {
     cluster.storages().get(0).host().pause(TimeUnit.SECONDS.toNanos(LONG_S));
     succeed(
-        begin(
-            () -> {
-              append("b");
-              sync();
-            }));
+        begin(() -> {
+          append("b");
+          sync();
+        }));
     expect("ab");
   }
 
@@ -141,10 +138,9 @@ final class OutageScenes implements AutoCloseable {
     kill(begin(() -> append("c")));
     succeed(begin(this::sync));
     succeed(
-        begin(
-            () ->
-                assertThat(vfs.files().read(handle, 3L * piece.length(), ByteBuffer.allocate(2)))
-                    .isOne()));
+        begin(() ->
+            assertThat(vfs.files().read(handle, 3L * piece.length(), ByteBuffer.allocate(2)))
+                .isOne()));
   }
 
   void readerFindsNoReplica() {

@@ -150,20 +150,18 @@ class OverloadTest {
     it.first.run(file -> file.append("a").fsync());
     pass(5);
     it.first.mount.host().pause(20 * SECOND_NS);
-    it.first.run(
-        file -> {
-          long root = file.mount.vfs().options().root();
-          switch (call) {
-            case "read" -> assertThat(file.read(0, 9)).containsExactly('a');
-            case "write" -> file.append("b").fsync();
-            case "lookup" -> file.mount.vfs().lookup(root, BehindCase.name("file"));
-            case "lock" -> lock(file);
-            default ->
-                file.files()
-                    .create(
-                        BehindCase.ROOT, root, BehindCase.name("new"), 0644, OpenMode.READ_WRITE);
-          }
-        });
+    it.first.run(file -> {
+      long root = file.mount.vfs().options().root();
+      switch (call) {
+        case "read" -> assertThat(file.read(0, 9)).containsExactly('a');
+        case "write" -> file.append("b").fsync();
+        case "lookup" -> file.mount.vfs().lookup(root, BehindCase.name("file"));
+        case "lock" -> lock(file);
+        default ->
+            file.files()
+                .create(BehindCase.ROOT, root, BehindCase.name("new"), 0644, OpenMode.READ_WRITE);
+      }
+    });
   }
 
   private static void lock(SizeCase.Program file) throws Outcome {
@@ -180,12 +178,10 @@ class OverloadTest {
     cluster = it.cluster;
     it.first.run(OverloadTest::lock);
     it.first.mount.host().pause(20 * SECOND_NS);
-    it.first.start(
-        file ->
-            file.mount
-                .vfs()
-                .unlink(
-                    BehindCase.ROOT, file.mount.vfs().options().root(), BehindCase.name("file")));
+    it.first.start(file ->
+        file.mount
+            .vfs()
+            .unlink(BehindCase.ROOT, file.mount.vfs().options().root(), BehindCase.name("file")));
     assertThat(it.first.await()).isEqualTo(ErrorCode.IO_ERROR);
   }
 
@@ -198,12 +194,10 @@ class OverloadTest {
     it.hold(Request::hasOpenInode);
     it.first.mount.host().pause(20 * SECOND_NS);
     pass(35);
-    it.first.run(
-        file ->
-            file.mount
-                .vfs()
-                .unlink(
-                    BehindCase.ROOT, file.mount.vfs().options().root(), BehindCase.name("file")));
+    it.first.run(file ->
+        file.mount
+            .vfs()
+            .unlink(BehindCase.ROOT, file.mount.vfs().options().root(), BehindCase.name("file")));
     pass(30);
     assertThat(it.first.content()).isEqualTo("a");
   }

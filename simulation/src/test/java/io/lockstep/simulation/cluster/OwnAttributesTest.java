@@ -64,42 +64,36 @@ class OwnAttributesTest {
     try (UnsyncedCase it = new UnsyncedCase(3)) {
       it.fsync();
       it.cluster.network().swallow(Request.BodyCase.SET_ATTRIBUTES);
-      it.run(
-          () -> {
-            Vfs vfs = it.mount.vfs();
-            Caller root = Caller.getDefaultInstance();
-            ByteString name = ByteString.copyFromUtf8("journal");
-            it.files().create(root, vfs.options().root(), name, 0644, OpenMode.READ_WRITE);
-            Attributes made = vfs.lookup(vfs.options().root(), name);
-            it.mount.fibers().sleep(20_000_000);
-            vfs.setAttributes(root, made.getInode(), new AttributeChange().uid(0).gid(0));
-            Attributes changed = vfs.attributes(made.getInode());
-            assertThat(changed.getCtime()).isNotEqualTo(made.getCtime());
-            it.mount.fibers().sleep(10_000_000_000L);
-            Request.Builder ask = Request.newBuilder();
-            ask.getGetAttributesBuilder().setInode(made.getInode());
-            assertThat(
-                    it.mount
-                        .ask(ask.build(), 1_000_000_000)
-                        .getAttributes()
-                        .getAttributes()
-                        .getCtime())
-                .isEqualTo(changed.getCtime());
+      it.run(() -> {
+        Vfs vfs = it.mount.vfs();
+        Caller root = Caller.getDefaultInstance();
+        ByteString name = ByteString.copyFromUtf8("journal");
+        it.files().create(root, vfs.options().root(), name, 0644, OpenMode.READ_WRITE);
+        Attributes made = vfs.lookup(vfs.options().root(), name);
+        it.mount.fibers().sleep(20_000_000);
+        vfs.setAttributes(root, made.getInode(), new AttributeChange().uid(0).gid(0));
+        Attributes changed = vfs.attributes(made.getInode());
+        assertThat(changed.getCtime()).isNotEqualTo(made.getCtime());
+        it.mount.fibers().sleep(10_000_000_000L);
+        Request.Builder ask = Request.newBuilder();
+        ask.getGetAttributesBuilder().setInode(made.getInode());
+        assertThat(
+                it.mount.ask(ask.build(), 1_000_000_000).getAttributes().getAttributes().getCtime())
+            .isEqualTo(changed.getCtime());
 
-            vfs.fsyncDirectory(vfs.options().root());
-          });
+        vfs.fsyncDirectory(vfs.options().root());
+      });
     }
   }
 
   @Test
   void truncationKeepsAnAccessTimeThatTheMountHolds() {
     try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
-      it.first.run(
-          file -> {
-            file.append("one").set(new AttributeChange().atime(Convert.timestamp(42)));
-            file.set(new AttributeChange().size(1));
-            assertThat(lookUp(file).getAtime()).isEqualTo(Convert.timestamp(42));
-          });
+      it.first.run(file -> {
+        file.append("one").set(new AttributeChange().atime(Convert.timestamp(42)));
+        file.set(new AttributeChange().size(1));
+        assertThat(lookUp(file).getAtime()).isEqualTo(Convert.timestamp(42));
+      });
     }
   }
 

@@ -110,11 +110,10 @@ abstract class ReadersCase {
     reader = cluster.mounts().get(0);
     writer = cluster.mounts().get(1);
     root = reader.vfs().options().root();
-    reader.cacheDropper(
-        (inode, waiting, dropped) -> {
-          pages.remove(inode);
-          dropped.run();
-        });
+    reader.cacheDropper((inode, waiting, dropped) -> {
+      pages.remove(inode);
+      dropped.run();
+    });
     pass(2);
     sent.clear();
   }

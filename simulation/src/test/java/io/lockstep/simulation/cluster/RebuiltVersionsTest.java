@@ -278,10 +278,8 @@ class RebuiltVersionsTest {
   void takingMarksAfterTheReportIsCaught() {
     assertThat(
             Patch.of(Healer.class, "return !reported;", "return true;")
-                .assertCaughtBy(
-                    () ->
-                        new RebuiltVersionsTest()
-                            .healThatEndsBeforeTheMarksExistHasTheCopyMadeAgain()))
+                .assertCaughtBy(() ->
+                    new RebuiltVersionsTest().healThatEndsBeforeTheMarksExistHasTheCopyMadeAgain()))
         .contains(DIFFERENT);
   }
 }

@@ -73,9 +73,8 @@ class RegionMutantsTest {
     assertCaught(
         Variants.production().with(mutant),
         image -> {
-          image.refuse(
-              (host, request) ->
-                  request.hasSyncObjects() && request.getSyncObjects().getAllocated());
+          image.refuse((host, request) ->
+              request.hasSyncObjects() && request.getSyncObjects().getAllocated());
           writeUnsynced(image);
           image.pass(2);
           image.write(IMAGE, 200 * BLOCK, BLOCK, false);

@@ -123,11 +123,10 @@ final class RelayScenes {
     /** Returns how long writing and syncing so many MiB takes. */
     double stream(int count) {
       long beginNs = nowNs();
-      it.first.run(
-          file -> {
-            append(file, count);
-            file.fsync();
-          });
+      it.first.run(file -> {
+        append(file, count);
+        file.fsync();
+      });
       return (nowNs() - beginNs) / 1e9;
     }
 
@@ -159,13 +158,12 @@ final class RelayScenes {
     }
 
     void assertReadable() {
-      it.second.run(
-          file -> {
-            for (int i = 0; i < mebibytes; i++) {
-              String found = new String(file.read((long) i * MIB, MIB), UTF_8);
-              assertThat(found.equals(letter(i).repeat(MIB))).as("MiB %d is right", i).isTrue();
-            }
-          });
+      it.second.run(file -> {
+        for (int i = 0; i < mebibytes; i++) {
+          String found = new String(file.read((long) i * MIB, MIB), UTF_8);
+          assertThat(found.equals(letter(i).repeat(MIB))).as("MiB %d is right", i).isTrue();
+        }
+      });
     }
 
     /** Kills the writer, with all that it has on the way. The file must be a prefix then. */
@@ -247,9 +245,8 @@ final class RelayScenes {
           stage.delays.delayAnswers(
               stagingAt(1).and((to, request) -> request.getStageBytes().getNumber() == 2));
       List<Long> used = new ArrayList<>();
-      stage.delays.delay(
-          (to, request) ->
-              request.hasWriteStaged() && !used.add(request.getWriteStaged().getNumber()));
+      stage.delays.delay((to, request) ->
+          request.hasWriteStaged() && !used.add(request.getWriteStaged().getNumber()));
       Delays.Delay first = stage.delays.delay((to, request) -> request.hasWriteStaged());
       stage.it.first.run(file -> stage.append(file, 3));
       stage.it.pass(0.5);
@@ -319,11 +316,10 @@ final class RelayScenes {
   static void newEpochEndsTheWait() {
     try (Stage stage = new Stage()) {
       stage.delays.delay(stagingAt(3));
-      stage.it.first.start(
-          file -> {
-            stage.append(file, 2);
-            file.fsync();
-          });
+      stage.it.first.start(file -> {
+        stage.append(file, 2);
+        file.fsync();
+      });
       stage.it.pass(0.1);
       long beginNs = stage.nowNs();
       stage.it.cluster.storages().get(2).kill(false);

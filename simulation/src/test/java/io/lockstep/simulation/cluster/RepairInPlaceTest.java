@@ -47,11 +47,8 @@ class RepairInPlaceTest {
       image
           .cluster
           .network()
-          .stalls(
-              (from, to, kind) ->
-                  to.name().equals("storage2")
-                      ? new Stall(0, ImageCase.SECOND_NS / 20)
-                      : Stall.NONE);
+          .stalls((from, to, kind) ->
+              to.name().equals("storage2") ? new Stall(0, ImageCase.SECOND_NS / 20) : Stall.NONE);
       assertThat(image.tryWrite(IMAGE, BLOCK, BLOCK, true)).isNotEqualTo(ErrorCode.OK);
       image.storage(3).kill(true);
       image.cluster.await("the daemon to end", 5, () -> !image.storage(1).host().isUp());

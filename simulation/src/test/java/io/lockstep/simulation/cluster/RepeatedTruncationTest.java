@@ -24,23 +24,22 @@ class RepeatedTruncationTest {
 
   @Test
   void onlyTheFirstUnderALeaseIsSentAndAllMoveTheTime() {
-    play(
-        it -> {
-          assertThat(it.isSent()).isTrue();
-          it.sent.clear();
-          for (int entry = 0; entry < 20; entry++) {
-            it.pass(entry % 5 == 0 ? 0.3 : 0.001);
-            it.run(it.first, it::truncate);
-          }
-          assertThat(it.sent).doesNotContainKeys(BodyCase.TRUNCATE_OBJECT, BodyCase.SET_ATTRIBUTES);
-          assertThat(it.times).isSorted().doesNotHaveDuplicates();
+    play(it -> {
+      assertThat(it.isSent()).isTrue();
+      it.sent.clear();
+      for (int entry = 0; entry < 20; entry++) {
+        it.pass(entry % 5 == 0 ? 0.3 : 0.001);
+        it.run(it.first, it::truncate);
+      }
+      assertThat(it.sent).doesNotContainKeys(BodyCase.TRUNCATE_OBJECT, BodyCase.SET_ATTRIBUTES);
+      assertThat(it.times).isSorted().doesNotHaveDuplicates();
 
-          it.run(
-              it.second,
-              () ->
-                  assertThat(Convert.nanos(it.second.vfs().attributes(it.inode).getMtime()))
-                      .isEqualTo(it.times.get(it.times.size() - 1)));
-        });
+      it.run(
+          it.second,
+          () ->
+              assertThat(Convert.nanos(it.second.vfs().attributes(it.inode).getMtime()))
+                  .isEqualTo(it.times.get(it.times.size() - 1)));
+    });
   }
 
   @Test
@@ -51,13 +50,12 @@ class RepeatedTruncationTest {
   }
 
   private static void reserveHere() {
-    play(
-        it -> {
-          assertThat(it.isSent()).isTrue();
-          it.run(it.first, () -> reserve(it.first.vfs().files(), it.handle));
-          assertThat(it.isSent()).isTrue();
-          assertThat(it.isSent()).isFalse();
-        });
+    play(it -> {
+      assertThat(it.isSent()).isTrue();
+      it.run(it.first, () -> reserve(it.first.vfs().files(), it.handle));
+      assertThat(it.isSent()).isTrue();
+      assertThat(it.isSent()).isFalse();
+    });
   }
 
   @Test
@@ -68,27 +66,25 @@ class RepeatedTruncationTest {
   }
 
   private static void reserveElsewhere() {
-    play(
-        it -> {
-          assertThat(it.isSent()).isTrue();
-          Files others = it.second.vfs().files();
-          it.run(
-              it.second,
-              () -> reserve(others, others.open(BehindCase.ROOT, it.inode, OpenMode.READ_WRITE)));
-          it.run(it.first, it::write);
-          assertThat(it.isSent()).isTrue();
-        });
+    play(it -> {
+      assertThat(it.isSent()).isTrue();
+      Files others = it.second.vfs().files();
+      it.run(
+          it.second,
+          () -> reserve(others, others.open(BehindCase.ROOT, it.inode, OpenMode.READ_WRITE)));
+      it.run(it.first, it::write);
+      assertThat(it.isSent()).isTrue();
+    });
   }
 
   @Test
   void setuidIsStillRemoved() {
-    play(
-        it -> {
-          assertThat(it.isSent()).isTrue();
-          AttributeChange setuid = new AttributeChange().mode(04755);
-          it.run(it.first, () -> it.first.vfs().setAttributes(BehindCase.ROOT, it.inode, setuid));
-          assertThat(it.isSent()).isTrue();
-        });
+    play(it -> {
+      assertThat(it.isSent()).isTrue();
+      AttributeChange setuid = new AttributeChange().mode(04755);
+      it.run(it.first, () -> it.first.vfs().setAttributes(BehindCase.ROOT, it.inode, setuid));
+      assertThat(it.isSent()).isTrue();
+    });
   }
 
   private static void reserve(Files files, long handle) throws Outcome {

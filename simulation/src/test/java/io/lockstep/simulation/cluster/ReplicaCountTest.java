@@ -313,29 +313,26 @@ class ReplicaCountTest {
   }
 
   private ErrorCode write(String text) {
-    return run(
-        () -> {
-          long handle = Applications.open(mount).handle();
-          Applications.write(mount, handle, text);
-          mount.vfs().files().fsync(handle, false);
-          mount.vfs().files().release(handle);
-        });
+    return run(() -> {
+      long handle = Applications.open(mount).handle();
+      Applications.write(mount, handle, text);
+      mount.vfs().files().fsync(handle, false);
+      mount.vfs().files().release(handle);
+    });
   }
 
   private String read(String... path) {
     StringBuilder text = new StringBuilder();
     ErrorCode code =
-        run(
-            () -> {
-              long inode = mount.vfs().options().root();
-              for (String part : path) {
-                inode = mount.vfs().lookup(inode, ByteString.copyFromUtf8(part)).getInode();
-              }
-              long handle =
-                  mount.vfs().files().open(Caller.getDefaultInstance(), inode, OpenMode.READ);
-              text.append(Applications.read(mount, handle));
-              mount.vfs().files().release(handle);
-            });
+        run(() -> {
+          long inode = mount.vfs().options().root();
+          for (String part : path) {
+            inode = mount.vfs().lookup(inode, ByteString.copyFromUtf8(part)).getInode();
+          }
+          long handle = mount.vfs().files().open(Caller.getDefaultInstance(), inode, OpenMode.READ);
+          text.append(Applications.read(mount, handle));
+          mount.vfs().files().release(handle);
+        });
     assertThat(code).isEqualTo(ErrorCode.OK);
     return text.toString();
   }

@@ -60,19 +60,18 @@ class RestoreWithAbsentDiskTest {
       it.pass(1);
     }
     Attributes written = it.first.stat();
-    it.first.run(
-        file -> {
-          long root = file.mount.vfs().options().root();
-          file.close();
-          file.mount
-              .vfs()
-              .rename(
-                  Caller.getDefaultInstance(),
-                  root,
-                  Applications.NAME,
-                  root,
-                  ByteString.copyFromUtf8("file" + number));
-        });
+    it.first.run(file -> {
+      long root = file.mount.vfs().options().root();
+      file.close();
+      file.mount
+          .vfs()
+          .rename(
+              Caller.getDefaultInstance(),
+              root,
+              Applications.NAME,
+              root,
+              ByteString.copyFromUtf8("file" + number));
+    });
     return written;
   }
 

@@ -29,31 +29,27 @@ class RestoredOrphansTest {
       Vfs writer = it.first.mount.vfs();
       long top = writer.options().root();
       AtomicReference<Files.Created> made = new AtomicReference<>();
-      it.first.run(
-          program ->
-              made.set(writer.files().createTemporary(ROOT, top, 0600, OpenMode.READ_WRITE)));
+      it.first.run(program ->
+          made.set(writer.files().createTemporary(ROOT, top, 0600, OpenMode.READ_WRITE)));
       long inode = made.get().attributes().getInode();
       long backup = it.cluster.masters().appliedIndex();
-      it.first.run(
-          program -> {
-            Applications.write(program.mount, made.get().handle(), "synced");
-            writer.files().fsync(made.get().handle(), true);
-            writer.link(ROOT, inode, top, ByteString.copyFromUtf8("linked"));
-            writer.files().release(made.get().handle());
-          });
+      it.first.run(program -> {
+        Applications.write(program.mount, made.get().handle(), "synced");
+        writer.files().fsync(made.get().handle(), true);
+        writer.link(ROOT, inode, top, ByteString.copyFromUtf8("linked"));
+        writer.files().release(made.get().handle());
+      });
 
       it.restore(backup);
 
       AtomicReference<String> content = new AtomicReference<>();
-      it.second.run(
-          program -> {
-            Vfs reader = program.mount.vfs();
-            long found = reader.lookup(top, ByteString.copyFromUtf8("lost+found")).getInode();
-            long file = reader.lookup(found, ByteString.copyFromUtf8("inode-" + inode)).getInode();
-            content.set(
-                Applications.read(
-                    program.mount, reader.files().open(ROOT, file, OpenMode.READ_WRITE)));
-          });
+      it.second.run(program -> {
+        Vfs reader = program.mount.vfs();
+        long found = reader.lookup(top, ByteString.copyFromUtf8("lost+found")).getInode();
+        long file = reader.lookup(found, ByteString.copyFromUtf8("inode-" + inode)).getInode();
+        content.set(
+            Applications.read(program.mount, reader.files().open(ROOT, file, OpenMode.READ_WRITE)));
+      });
       assertThat(content).hasValue("synced");
     }
   }

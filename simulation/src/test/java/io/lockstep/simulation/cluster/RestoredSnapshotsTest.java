@@ -64,12 +64,12 @@ class RestoredSnapshotsTest {
       delimiter = ';',
       textBlock =
           """
-      WRITTEN; server.sets.RestoredObjects; written.contains(known.getInode()); false
-      DELETED; namespace.SnapshotView; object.isDoubted(); false
-      UNFINISHED; catalogue.SnapshotSurvival; record.hasBackupToken(); false
-      BEHIND; catalogue.SnapshotSurvival; otherHistory || isBehind(set, snapshot); otherHistory
-      BEHIND; catalogue.SnapshotSurvival; otherHistory || isBehind; isBehind
-      """)
+          WRITTEN; server.sets.RestoredObjects; written.contains(known.getInode()); false
+          DELETED; namespace.SnapshotView; object.isDoubted(); false
+          UNFINISHED; catalogue.SnapshotSurvival; record.hasBackupToken(); false
+          BEHIND; catalogue.SnapshotSurvival; otherHistory || isBehind(set, snapshot); otherHistory
+          BEHIND; catalogue.SnapshotSurvival; otherHistory || isBehind; isBehind
+          """)
   void mutantIsCaught(Scene scene, String type, String right, String wrong) {
     Patch.of("io.lockstep.metadata." + type, right, wrong)
         .assertCaughtBy(() -> new RestoredSnapshotsTest().passes(scene));
@@ -207,32 +207,30 @@ class RestoredSnapshotsTest {
   }
 
   private void save(String name, String text) {
-    it.first.run(
-        program -> {
-          long top = program.mount.vfs().options().root();
-          long handle =
-              program
-                  .files()
-                  .create(ROOT, top, ByteString.copyFromUtf8(name), 0644, OpenMode.READ_WRITE)
-                  .handle();
-          Applications.write(program.mount, handle, text);
-          program.files().fsync(handle, true);
-          program.files().release(handle);
-        });
+    it.first.run(program -> {
+      long top = program.mount.vfs().options().root();
+      long handle =
+          program
+              .files()
+              .create(ROOT, top, ByteString.copyFromUtf8(name), 0644, OpenMode.READ_WRITE)
+              .handle();
+      Applications.write(program.mount, handle, text);
+      program.files().fsync(handle, true);
+      program.files().release(handle);
+    });
   }
 
   /** The bytes, or the name of the error. */
   private String read(String snapshot, String file) {
     StringBuilder text = new StringBuilder();
-    it.first.start(
-        program -> {
-          long inode = program.mount.vfs().options().root();
-          for (String name : List.of(".snapshots", snapshot, file)) {
-            inode = program.mount.vfs().lookup(inode, ByteString.copyFromUtf8(name)).getInode();
-          }
-          text.append(
-              Applications.read(program.mount, program.files().open(ROOT, inode, OpenMode.READ)));
-        });
+    it.first.start(program -> {
+      long inode = program.mount.vfs().options().root();
+      for (String name : List.of(".snapshots", snapshot, file)) {
+        inode = program.mount.vfs().lookup(inode, ByteString.copyFromUtf8(name)).getInode();
+      }
+      text.append(
+          Applications.read(program.mount, program.files().open(ROOT, inode, OpenMode.READ)));
+    });
     ErrorCode code = it.first.await();
     return code.isOk() ? text.toString() : code.name();
   }

@@ -92,13 +92,12 @@ final class RollbackCase implements AutoCloseable {
   }
 
   void write(String name, String text) {
-    run(
-        () -> {
-          long handle = open(name);
-          Applications.write(mount(), handle, text);
-          files().fsync(handle, false);
-          files().release(handle);
-        });
+    run(() -> {
+      long handle = open(name);
+      Applications.write(mount(), handle, text);
+      files().fsync(handle, false);
+      files().release(handle);
+    });
   }
 
   void create(String name) {
@@ -111,36 +110,33 @@ final class RollbackCase implements AutoCloseable {
 
   String read(long inode) {
     String[] text = new String[1];
-    run(
-        () -> {
-          long handle = files().open(Caller.getDefaultInstance(), inode, OpenMode.READ);
-          text[0] = Applications.read(mount(), handle);
-          files().release(handle);
-        });
+    run(() -> {
+      long handle = files().open(Caller.getDefaultInstance(), inode, OpenMode.READ);
+      text[0] = Applications.read(mount(), handle);
+      files().release(handle);
+    });
     return text[0];
   }
 
   long inode(String name) {
     long[] found = new long[1];
-    run(
-        () ->
-            found[0] =
-                mount()
-                    .vfs()
-                    .lookup(mount().vfs().options().root(), ByteString.copyFromUtf8(name))
-                    .getInode());
+    run(() ->
+        found[0] =
+            mount()
+                .vfs()
+                .lookup(mount().vfs().options().root(), ByteString.copyFromUtf8(name))
+                .getInode());
     return found[0];
   }
 
   void remove(String name) {
-    run(
-        () ->
-            mount()
-                .vfs()
-                .unlink(
-                    Caller.getDefaultInstance(),
-                    mount().vfs().options().root(),
-                    ByteString.copyFromUtf8(name)));
+    run(() ->
+        mount()
+            .vfs()
+            .unlink(
+                Caller.getDefaultInstance(),
+                mount().vfs().options().root(),
+                ByteString.copyFromUtf8(name)));
   }
 
   void unmount() {
@@ -175,13 +171,12 @@ final class RollbackCase implements AutoCloseable {
           .lines()
           .map(line -> line.split(" "))
           .filter(words -> words[0].equals("%016x.0".formatted(inode)))
-          .map(
-              words ->
-                  new String(
-                      disk.peek(list.resolveSibling(words[3]), 1 << 16),
-                      Integer.parseInt(words[1]),
-                      Integer.parseInt(words[2]),
-                      UTF_8))
+          .map(words ->
+              new String(
+                  disk.peek(list.resolveSibling(words[3]), 1 << 16),
+                  Integer.parseInt(words[1]),
+                  Integer.parseInt(words[2]),
+                  UTF_8))
           .collect(Collectors.joining());
     } catch (IOException e) {
       throw new UncheckedIOException(e);

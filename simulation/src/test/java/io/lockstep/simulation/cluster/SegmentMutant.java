@@ -11,14 +11,16 @@ public enum SegmentMutant {
           """
           if (inode.hasLayout() && !inode.isSegment()) {
             inode.change().getLayoutBuilder().setFloor(update.getSize()).setTail(0);
-          } else if (inode.isSegment()) {""")),
+          } else if (inode.isSegment()) {\
+          """)),
   SEGMENT_MOVES_TOKEN(
       Patch.of(
           "io.lockstep.metadata.namespace.Segments",
           "passTimes(segment.attributes(), file);",
           """
           passTimes(segment.attributes(), file);
-          file.change().setSizeToken(segment.attributes().getSizeToken());""")),
+          file.change().setSizeToken(segment.attributes().getSizeToken());\
+          """)),
   /** The token of a layout is checked twice, so a mutant must pass both checks. */
   TAKES_OLD_TOKEN(
       Patch.of(

@@ -69,11 +69,10 @@ class SegmentRacesTest {
 
   /** A row would hide a missing sync, because it is soon written out. */
   private static void runMutant(SegmentMutant mutant) {
-    mutant.run(
-        () -> {
-          SegmentRacesTest test = new SegmentRacesTest();
-          test.run(variants(mutant).withoutInline(), () -> test.scene(mutant));
-        });
+    mutant.run(() -> {
+      SegmentRacesTest test = new SegmentRacesTest();
+      test.run(variants(mutant).withoutInline(), () -> test.scene(mutant));
+    });
   }
 
   private void scene(SegmentMutant mutant) {
@@ -121,32 +120,22 @@ class SegmentRacesTest {
                     .setName(Cluster.VOLUME)
                     .setOptions(VolumeOptions.newBuilder().setSegmentBytes(large))));
     it.pass(2);
-    it.first.run(
-        file -> {
-          file.truncate(13 * large);
-          for (int i = 1; i <= 12; i++) {
-            file.write(i * large, "x");
-          }
-          Request find =
-              Request.newBuilder()
-                  .setFindSegments(FindSegments.newBuilder().setInode(file.inode()))
-                  .build();
-          Map<StorageNode, Long> byDisk =
-              file
-                  .mount
-                  .ask(find, Times.DEFAULT.operationNs())
-                  .getSegments()
-                  .getSegmentsList()
-                  .stream()
-                  .flatMap(
-                      segment ->
-                          it
-                              .cluster
-                              .members(it.cluster.masters().config(segment.getSet()))
-                              .stream())
-                  .collect(Collectors.groupingBy(node -> node, Collectors.counting()));
-          assertThat(byDisk.values()).hasSize(3).allMatch(count -> count >= 3);
-        });
+    it.first.run(file -> {
+      file.truncate(13 * large);
+      for (int i = 1; i <= 12; i++) {
+        file.write(i * large, "x");
+      }
+      Request find =
+          Request.newBuilder()
+              .setFindSegments(FindSegments.newBuilder().setInode(file.inode()))
+              .build();
+      Map<StorageNode, Long> byDisk =
+          file.mount.ask(find, Times.DEFAULT.operationNs()).getSegments().getSegmentsList().stream()
+              .flatMap(segment ->
+                  it.cluster.members(it.cluster.masters().config(segment.getSet())).stream())
+              .collect(Collectors.groupingBy(node -> node, Collectors.counting()));
+      assertThat(byDisk.values()).hasSize(3).allMatch(count -> count >= 3);
+    });
   }
 
   private void snapshotWaitsOnlyForTheCall() {
@@ -169,12 +158,11 @@ class SegmentRacesTest {
     writeAcross();
     it.first.content(START);
     Range locked = new Range(SEGMENT, 2 * SEGMENT);
-    it.first.mount.cacheDropper(
-        (inode, waiting, dropped) -> {
-          if (waiting.reads().contains(locked)) {
-            dropped.run();
-          }
-        });
+    it.first.mount.cacheDropper((inode, waiting, dropped) -> {
+      if (waiting.reads().contains(locked)) {
+        dropped.run();
+      }
+    });
     it.second.start(file -> file.append("g"));
     it.pass(1.2);
     it.first.run(file -> assertThat(file.read(SEGMENT, SEGMENT)).hasSize(4));
@@ -281,16 +269,14 @@ class SegmentRacesTest {
           it.second.run(file -> file.fsync());
           writeAcross();
           writeAfterLosingTheSharedLease();
-          it.hold(
-              request ->
-                  request.hasSyncObjects()
-                      && !request.getSyncObjects().getInodesList().contains(it.first.inode()));
+          it.hold(request ->
+              request.hasSyncObjects()
+                  && !request.getSyncObjects().getInodesList().contains(it.first.inode()));
           AtomicBoolean synced = new AtomicBoolean();
-          it.second.start(
-              file -> {
-                file.fsync();
-                synced.set(true);
-              });
+          it.second.start(file -> {
+            file.fsync();
+            synced.set(true);
+          });
           it.pass(0.1);
 
           it.deliverOldest();

@@ -73,9 +73,8 @@ class SegmentedFileTest {
     }
     it.first.run(file -> file.truncate(0));
     it.pass(6);
-    snapshots.forEach(
-        (name, bytes) ->
-            it.second.run(file -> check(file, find(file, ".snapshots", name, "file"), bytes)));
+    snapshots.forEach((name, bytes) ->
+        it.second.run(file -> check(file, find(file, ".snapshots", name, "file"), bytes)));
   }
 
   private void changeAtRandom(SizeCase.Program file) throws Outcome {
@@ -150,12 +149,11 @@ class SegmentedFileTest {
   @Test
   void holesNeedNoSegmentsAndReadingMakesNone() {
     it.first.run(file -> file.truncate(1L << 40).write(1L << 30, "x"));
-    it.second.run(
-        file -> {
-          assertThat(file.read(3 * SEGMENT, 3 * SEGMENT)).containsOnly(0);
-          assertThat(file.files().seek(file.handle(), 0, false)).isEqualTo(1L << 30);
-          file.files().allocate(file.handle(), 0, 1L << 30, true, true, false);
-        });
+    it.second.run(file -> {
+      assertThat(file.read(3 * SEGMENT, 3 * SEGMENT)).containsOnly(0);
+      assertThat(file.files().seek(file.handle(), 0, false)).isEqualTo(1L << 30);
+      file.files().allocate(file.handle(), 0, 1L << 30, true, true, false);
+    });
     assertThat(segments()).hasSize(1);
     assertThat(it.first.stat().getAllocated()).isEqualTo(BLOCK);
   }
@@ -190,10 +188,8 @@ class SegmentedFileTest {
     it.first.run(file -> file.append("z").fsync());
     it.restore(backup);
     assertThat(it.second.content(max - 3)).isEqualTo(".yz");
-    it.second.run(
-        file ->
-            assertThat(file.files().seek(file.handle(), 0, false))
-                .isBetween(max - 8 * BLOCK, max - 2));
+    it.second.run(file ->
+        assertThat(file.files().seek(file.handle(), 0, false)).isBetween(max - 8 * BLOCK, max - 2));
   }
 
   @Test
@@ -269,11 +265,8 @@ class SegmentedFileTest {
     it.first.run(file -> file.append("x".repeat(4 * SEGMENT)));
     it.first.start(file -> file.append("x"));
     assertThat(it.first.await()).isEqualTo(ErrorCode.QUOTA_EXCEEDED);
-    it.first.run(
-        file ->
-            file.write(3 * SEGMENT, "overwritten")
-                .truncate(SEGMENT)
-                .append("y".repeat(3 * SEGMENT)));
+    it.first.run(file ->
+        file.write(3 * SEGMENT, "overwritten").truncate(SEGMENT).append("y".repeat(3 * SEGMENT)));
   }
 
   @ParameterizedTest
@@ -363,10 +356,8 @@ class SegmentedFileTest {
     it.restore(backup);
 
     it.second.run(file -> check(file, file.inode(), expected));
-    it.second.run(
-        file ->
-            check(
-                file.truncate(12 * SEGMENT), file.inode(), Arrays.copyOf(expected, 12 * SEGMENT)));
+    it.second.run(file ->
+        check(file.truncate(12 * SEGMENT), file.inode(), Arrays.copyOf(expected, 12 * SEGMENT)));
   }
 
   @Test
@@ -384,9 +375,8 @@ class SegmentedFileTest {
   @ValueSource(booleans = {false, true})
   void revertedFileIsWholeInLostAndFoundAfterARestore(boolean sparseHead) {
     int start = sparseHead ? SEGMENT : 0;
-    it.first.run(
-        file ->
-            expected = file.write(start, "a".repeat(20 * SEGMENT)).fsync().read(0, 30 * SEGMENT));
+    it.first.run(file ->
+        expected = file.write(start, "a".repeat(20 * SEGMENT)).fsync().read(0, 30 * SEGMENT));
     long backup = it.cluster.masters().appliedIndex();
     snapshot("s");
     it.first.run(file -> file.write(3 * SEGMENT, "b").write(25 * SEGMENT, "c").fsync());
@@ -405,11 +395,10 @@ class SegmentedFileTest {
     long reverted = it.second.stat().getInode();
     it.restore(backup);
 
-    it.second.run(
-        file -> {
-          check(file, find(file, "lost+found", "inode-" + reverted), expected);
-          assertThat(file.mount.vfs().attributes(find(file, "file")).getSize()).isZero();
-        });
+    it.second.run(file -> {
+      check(file, find(file, "lost+found", "inode-" + reverted), expected);
+      assertThat(file.mount.vfs().attributes(find(file, "file")).getSize()).isZero();
+    });
   }
 
   @Test
@@ -432,11 +421,10 @@ class SegmentedFileTest {
   void sparseFileThatWasDeletedIsEmptyAfterARestore() {
     spread();
     long backup = it.cluster.masters().appliedIndex();
-    it.first.run(
-        file -> {
-          file.files().release(file.handle());
-          file.mount.vfs().unlink(BehindCase.ROOT, find(file), BehindCase.name("file"));
-        });
+    it.first.run(file -> {
+      file.files().release(file.handle());
+      file.mount.vfs().unlink(BehindCase.ROOT, find(file), BehindCase.name("file"));
+    });
     it.restore(backup);
 
     assertThat(it.second.stat())
@@ -448,12 +436,11 @@ class SegmentedFileTest {
   private List<Segment> spread() {
 
     configure(VolumeOptions.newBuilder().setSegmentBytes(LARGE_SEGMENT));
-    it.first.run(
-        file -> {
-          for (int i = 1; i <= 8; i++) {
-            file.write(i * LARGE_SEGMENT, "x");
-          }
-        });
+    it.first.run(file -> {
+      for (int i = 1; i <= 8; i++) {
+        file.write(i * LARGE_SEGMENT, "x");
+      }
+    });
     it.pass(8);
     return segments();
   }

@@ -134,10 +134,8 @@ class SessionSurvivalTest {
               new Class<?>[] {ReplicatedLog.class},
               (proxy, method, arguments) -> {
                 if (stalled && method.getName().equals("propose")) {
-                  held.add(
-                      () ->
-                          log.propose(
-                              (LogEntry) arguments[0], (ReplicatedLog.Handler) arguments[1]));
+                  held.add(() ->
+                      log.propose((LogEntry) arguments[0], (ReplicatedLog.Handler) arguments[1]));
                   return null;
                 }
                 return method.invoke(log, arguments);

@@ -175,12 +175,11 @@ class SettledChecksumsTest {
       }
     }
     MountNode reader = it.second.mount;
-    it.second.start(
-        file ->
-            reader
-                .vfs()
-                .files()
-                .read(Applications.open(reader).handle(), offset, ByteBuffer.allocate(4)));
+    it.second.start(file ->
+        reader
+            .vfs()
+            .files()
+            .read(Applications.open(reader).handle(), offset, ByteBuffer.allocate(4)));
     return it.second.await();
   }
 }

@@ -46,15 +46,14 @@ abstract class SharingCase extends ReadersCase {
 
   static <T extends SharingCase> void assertCaught(
       Patch mutant, Patch.Question<T> newTest, TestMethod<T> method) {
-    mutant.assertCaughtBy(
-        () -> {
-          T test = newTest.ask();
-          try {
-            method.run(test);
-          } finally {
-            test.close();
-          }
-        });
+    mutant.assertCaughtBy(() -> {
+      T test = newTest.ask();
+      try {
+        method.run(test);
+      } finally {
+        test.close();
+      }
+    });
   }
 
   void start(int mounts, long roundTripNs) {

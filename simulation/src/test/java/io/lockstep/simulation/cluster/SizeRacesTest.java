@@ -248,11 +248,9 @@ class SizeRacesTest {
               .setSet(it.cluster.masters().config().set())
               .setLease(1000)
               .setMode(LeaseMode.EXCLUSIVE);
-      it.first.run(
-          file ->
-              file.mount.ask(
-                  Request.newBuilder().setAcquireLease(dropped).build(),
-                  Times.DEFAULT.operationNs()));
+      it.first.run(file ->
+          file.mount.ask(
+              Request.newBuilder().setAcquireLease(dropped).build(), Times.DEFAULT.operationNs()));
       it.second.run(
           file -> assertThat(file.mount.vfs().attributes(file.inode()).getSize()).isEqualTo(3));
     }

@@ -63,10 +63,8 @@ class SlowSettlingTest {
   void twoSourcesUnderOneTokenAreCaught() {
     assertThat(
             Patch.of(MasterSettler.class, "member.id() == source", "true")
-                .assertCaughtBy(
-                    () ->
-                        new SlowSettlingTest()
-                            .lateRequestOfAnEarlierTryDoesNotChangeTheNextSource()))
+                .assertCaughtBy(() ->
+                    new SlowSettlingTest().lateRequestOfAnEarlierTryDoesNotChangeTheNextSource()))
         .contains("the file");
   }
 

@@ -321,20 +321,19 @@ class SmallCopiesTest {
     }
 
     void saveAll() {
-      it.first.run(
-          program -> {
-            long root = program.mount.vfs().options().root();
-            for (int i = 0; i < FILES; i++) {
-              ByteString name = ByteString.copyFromUtf8("f" + i);
-              long handle =
-                  program
-                      .files()
-                      .create(Caller.getDefaultInstance(), root, name, 0644, OpenMode.READ_WRITE)
-                      .handle();
-              program.files().write(handle, 0, ByteBuffer.wrap("text".getBytes(UTF_8)), true);
-              program.files().release(handle);
-            }
-          });
+      it.first.run(program -> {
+        long root = program.mount.vfs().options().root();
+        for (int i = 0; i < FILES; i++) {
+          ByteString name = ByteString.copyFromUtf8("f" + i);
+          long handle =
+              program
+                  .files()
+                  .create(Caller.getDefaultInstance(), root, name, 0644, OpenMode.READ_WRITE)
+                  .handle();
+          program.files().write(handle, 0, ByteBuffer.wrap("text".getBytes(UTF_8)), true);
+          program.files().release(handle);
+        }
+      });
       it.pass(2);
     }
 

@@ -292,9 +292,8 @@ class SnapshotChangesTest {
     void truncate(int size) {
       live = Arrays.copyOf(live, size);
       Vfs vfs = it.first.mount.vfs();
-      make(
-          (files, at) ->
-              vfs.setAttributes(ROOT, files.inode(at), new AttributeChange().size(size)));
+      make((files, at) ->
+          vfs.setAttributes(ROOT, files.inode(at), new AttributeChange().size(size)));
     }
 
     private void make(Change change) {
@@ -425,11 +424,10 @@ class SnapshotChangesTest {
       Map<Long, ByteString> digests = new TreeMap<>();
       it.hold(requests);
       Applications reader =
-          start(
-              () -> {
-                found.add(diff("base", "target"));
-                digests.putAll(digests(file("target")));
-              });
+          start(() -> {
+            found.add(diff("base", "target"));
+            digests.putAll(digests(file("target")));
+          });
       it.pass(0.1);
       write.run();
       it.deliver();

@@ -29,13 +29,9 @@ class StaleSnapshotReaderTest {
 
   @Test
   void readerThatIgnoresTheEpochIsCaught() {
-    assertThatThrownBy(
-            () ->
-                Patch.of(
-                        "io.lockstep.fs.snapshots.SnapshotFile",
-                        "wasCurrent.test(now.epoch) &&",
-                        "")
-                    .run(StaleSnapshotReaderTest::readBesideAStaleMember))
+    assertThatThrownBy(() ->
+            Patch.of("io.lockstep.fs.snapshots.SnapshotFile", "wasCurrent.test(now.epoch) &&", "")
+                .run(StaleSnapshotReaderTest::readBesideAStaleMember))
         .hasMessageContaining("\"old\"");
   }
 

@@ -228,9 +228,8 @@ class UnreportedLossTest {
           new Write(0, caches.node(f.inode), f.c.handle, new Range(0, 1), Route.MAPPING, false);
 
       ErrorCode earlyReport =
-          f.c.outcome(
-              () ->
-                  writes.write(page, ByteBuffer.allocate(1), Durability.RECEIVED, null, () -> {}));
+          f.c.outcome(() ->
+              writes.write(page, ByteBuffer.allocate(1), Durability.RECEIVED, null, () -> {}));
 
       assertThat(earlyReport).isEqualTo(ErrorCode.IO_ERROR);
       assertThat(f.fsync(f.open(OpenMode.READ))).isEqualTo(ErrorCode.IO_ERROR);
@@ -293,10 +292,9 @@ class UnreportedLossTest {
   @Test
   void trustingRewrittenPagesIsCaught() {
     Patch.of(LOCK_OUT, "sizeBytes % SECTOR_BYTES != 0", "true")
-        .assertCaughtBy(
-            () ->
-                new UnreportedLossTest()
-                    .descriptorThatHasWrittenTheWholeFileGetsItsSizeUnlessThatIsWholePages());
+        .assertCaughtBy(() ->
+            new UnreportedLossTest()
+                .descriptorThatHasWrittenTheWholeFileGetsItsSizeUnlessThatIsWholePages());
   }
 
   @Test

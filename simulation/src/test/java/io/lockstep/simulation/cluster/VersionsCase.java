@@ -45,16 +45,15 @@ final class VersionsCase implements AutoCloseable {
         Request.newBuilder()
             .setCreateSnapshot(
                 CreateSnapshot.newBuilder().setVolume("volume").setName("s" + versions)));
-    it.first.run(
-        file -> {
-          for (int i = 0; i < blocks; i++) {
-            int offset = random.nextInt(1, SIZE / BLOCK) * BLOCK;
-            String text = "version " + versions;
-            expected.replace(offset, offset + text.length(), text);
-            file.write(offset, text);
-          }
-          file.fsync();
-        });
+    it.first.run(file -> {
+      for (int i = 0; i < blocks; i++) {
+        int offset = random.nextInt(1, SIZE / BLOCK) * BLOCK;
+        String text = "version " + versions;
+        expected.replace(offset, offset + text.length(), text);
+        file.write(offset, text);
+      }
+      file.fsync();
+    });
   }
 
   void deleteSnapshot(int version) {
@@ -71,11 +70,10 @@ final class VersionsCase implements AutoCloseable {
   }
 
   void assertContent() {
-    it.second.run(
-        file ->
-            assertThat(new String(file.read(0, SIZE), UTF_8).contentEquals(expected))
-                .as("the image has its bytes")
-                .isTrue());
+    it.second.run(file ->
+        assertThat(new String(file.read(0, SIZE), UTF_8).contentEquals(expected))
+            .as("the image has its bytes")
+            .isTrue());
   }
 
   /** The files of layers on the first daemon, the oldest first. */

@@ -54,10 +54,9 @@ class VoteTest {
     /** The write reaches only these members. */
     Delays.Delay writeTo(List<Integer> nodes, SizeCase.Steps write) {
       Delays.Delay late =
-          delays.delay(
-              (to, request) ->
-                  request.hasWriteObject()
-                      && nodes.stream().noneMatch(index -> node(index).address().equals(to)));
+          delays.delay((to, request) ->
+              request.hasWriteObject()
+                  && nodes.stream().noneMatch(index -> node(index).address().equals(to)));
       it.first.start(write);
       it.pass(0.2);
       return late;
@@ -354,7 +353,10 @@ class VoteTest {
         () -> new VoteTest().lastMemberInStepTakesNoBlockThatHasMissedAWrite());
   }
 
-  /** So a mount reads a file of a snapshot. With {@code atOnce}, a scrub has opened the file, so the read needs no agent (P49). */
+  /**
+   * So a mount reads a file of a snapshot. With {@code atOnce}, a scrub has opened the file, so the
+   * read needs no agent (P49).
+   */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void readWithoutALeaseWaitsForTheVote(boolean atOnce) {

@@ -35,13 +35,12 @@ class WrittenStreamTest {
       try (it) {
         it.first.run(SizeCase.Program::fsync);
         long beginNs = it.cluster.time().nowNs();
-        it.first.start(
-            file -> {
-              for (int i = 0; i < 24; i++) {
-                file.append("x".repeat(MIB));
-              }
-              file.fsync();
-            });
+        it.first.start(file -> {
+          for (int i = 0; i < 24; i++) {
+            file.append("x".repeat(MIB));
+          }
+          file.fsync();
+        });
         assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
         tookNs = freeNs - beginNs;
       }

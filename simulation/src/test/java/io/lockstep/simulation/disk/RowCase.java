@@ -127,12 +127,11 @@ final class RowCase {
     int most = 1 + random.nextInt(30);
     List<String> expected = new ArrayList<>();
     now.tailMap(from, true)
-        .forEach(
-            (key, value) -> {
-              if (Arrays.compareUnsigned(key, to) < 0 && expected.size() < most) {
-                expected.add(text(key) + "=" + text(value));
-              }
-            });
+        .forEach((key, value) -> {
+          if (Arrays.compareUnsigned(key, to) < 0 && expected.size() < most) {
+            expected.add(text(key) + "=" + text(value));
+          }
+        });
     assertThat(seen(from, to, most)).as("seed %d", seed).isEqualTo(expected);
   }
 
@@ -180,13 +179,12 @@ final class RowCase {
           since.stream()
               .filter(state -> lines(state).equals(found))
               .findFirst()
-              .orElseThrow(
-                  () ->
-                      new AssertionError(
-                          "seed "
-                              + seed
-                              + ": what a loss of power left is no state since the last sync: "
-                              + found));
+              .orElseThrow(() ->
+                  new AssertionError(
+                      "seed "
+                          + seed
+                          + ": what a loss of power left is no state since the last sync: "
+                          + found));
       since.clear();
       since.add(now);
     }

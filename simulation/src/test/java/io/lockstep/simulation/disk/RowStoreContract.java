@@ -143,23 +143,21 @@ abstract class RowStoreContract {
   @Test
   void failureOfAVisitorEndsItsScanOnly() throws Exception {
     put(false, "a", "1", "b", "2");
-    assertThatThrownBy(
-            () ->
-                rows.scan(
-                    bytes("a"),
-                    bytes("z"),
-                    (key, value) -> {
-                      throw new Outcome(ErrorCode.CORRUPT, "this row");
-                    }))
+    assertThatThrownBy(() ->
+            rows.scan(
+                bytes("a"),
+                bytes("z"),
+                (key, value) -> {
+                  throw new Outcome(ErrorCode.CORRUPT, "this row");
+                }))
         .isInstanceOf(Outcome.class);
-    assertThatThrownBy(
-            () ->
-                rows.scan(
-                    bytes("a"),
-                    bytes("z"),
-                    (key, value) -> {
-                      throw new IOException("this row");
-                    }))
+    assertThatThrownBy(() ->
+            rows.scan(
+                bytes("a"),
+                bytes("z"),
+                (key, value) -> {
+                  throw new IOException("this row");
+                }))
         .isInstanceOf(IOException.class)
         .hasMessage("this row");
     List<String> nested = new ArrayList<>();

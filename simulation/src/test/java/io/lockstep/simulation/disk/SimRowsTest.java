@@ -51,83 +51,74 @@ class SimRowsTest extends RowStoreContract {
   @Test
   void syncThatDoesNothingIsNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    wrapped(
-                        rows ->
-                            new Wrong(rows) {
-                              @Override
-                              public void write(Batch batch, boolean sync) throws IOException {
-                                rows.write(((Kept) batch).whole(rows), false);
-                              }
-                            })))
+            noticed(() ->
+                wrapped(rows ->
+                    new Wrong(rows) {
+                      @Override
+                      public void write(Batch batch, boolean sync) throws IOException {
+                        rows.write(((Kept) batch).whole(rows), false);
+                      }
+                    })))
         .isPositive();
   }
 
   @Test
   void batchInPiecesIsNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    wrapped(
-                        rows ->
-                            new Wrong(rows) {
-                              @Override
-                              public void write(Batch batch, boolean sync) throws IOException {
-                                List<Batch> pieces = ((Kept) batch).pieces(rows);
-                                for (int i = 0; i < pieces.size(); i++) {
-                                  rows.write(pieces.get(i), sync && i == pieces.size() - 1);
-                                }
-                              }
-                            })))
+            noticed(() ->
+                wrapped(rows ->
+                    new Wrong(rows) {
+                      @Override
+                      public void write(Batch batch, boolean sync) throws IOException {
+                        List<Batch> pieces = ((Kept) batch).pieces(rows);
+                        for (int i = 0; i < pieces.size(); i++) {
+                          rows.write(pieces.get(i), sync && i == pieces.size() - 1);
+                        }
+                      }
+                    })))
         .isPositive();
   }
 
   @Test
   void batchInAnotherOrderIsNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    wrapped(
-                        rows ->
-                            new Wrong(rows) {
-                              @Override
-                              public void write(Batch batch, boolean sync) throws IOException {
-                                Collections.reverse(((Kept) batch).changes);
-                                rows.write(((Kept) batch).whole(rows), sync);
-                              }
-                            })))
+            noticed(() ->
+                wrapped(rows ->
+                    new Wrong(rows) {
+                      @Override
+                      public void write(Batch batch, boolean sync) throws IOException {
+                        Collections.reverse(((Kept) batch).changes);
+                        rows.write(((Kept) batch).whole(rows), sync);
+                      }
+                    })))
         .isPositive();
   }
 
   @Test
   void scanWithItsEndIsNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    wrapped(
-                        rows ->
-                            new Wrong(rows) {
-                              @Override
-                              public void scan(byte[] from, byte[] to, Visitor visitor)
-                                  throws IOException, Outcome {
-                                rows.scan(from, Arrays.copyOf(to, to.length + 1), visitor);
-                              }
-                            })))
+            noticed(() ->
+                wrapped(rows ->
+                    new Wrong(rows) {
+                      @Override
+                      public void scan(byte[] from, byte[] to, Visitor visitor)
+                          throws IOException, Outcome {
+                        rows.scan(from, Arrays.copyOf(to, to.length + 1), visitor);
+                      }
+                    })))
         .isPositive();
   }
 
   @Test
   void killThatLosesWhatWasWrittenIsNoticed() throws Exception {
     assertThat(
-            noticed(
-                () ->
-                    new SimMedium() {
-                      @Override
-                      public void kill(RowStore run) {
-                        losePower(run, new Random(1));
-                      }
-                    }))
+            noticed(() ->
+                new SimMedium() {
+                  @Override
+                  public void kill(RowStore run) {
+                    losePower(run, new Random(1));
+                  }
+                }))
         .isPositive();
   }
 

@@ -2,8 +2,6 @@ package io.lockstep.simulation.explore;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.ObjectMapper;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.patch.Patch;
 import java.io.IOException;
@@ -17,6 +15,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Size and settling in every order of events: the rules are enough, and each one is needed. */
 class SizesExplorerTest {

@@ -164,13 +164,12 @@ class MirrorFuzzTest {
       if (crashes == Crashes.NEVER || !changes) {
         return responder;
       }
-      return responder.through(
-          (reply, payload) -> {
-            responder.reply(reply, payload);
-            if (--left == 0) {
-              stage.soon(this::strike);
-            }
-          });
+      return responder.through((reply, payload) -> {
+        responder.reply(reply, payload);
+        if (--left == 0) {
+          stage.soon(this::strike);
+        }
+      });
     }
 
     /** Without the parts that also change when work is only repeated. */

@@ -218,14 +218,13 @@ class MirrorScenesTest {
         (request, responder) ->
             !request.hasListChanges() && !(request.hasReadObject() && lie == Lie.BYTES)
                 ? responder
-                : responder.through(
-                    (reply, payload) -> {
-                      Reply.Builder told = reply.toBuilder();
-                      if (reply.hasListChanges()) {
-                        told.getListChangesBuilder().getRowsBuilderList().forEach(lie.change);
-                      }
-                      responder.reply(told.build(), Payload.of(new byte[payload.sizeBytes()]));
-                    });
+                : responder.through((reply, payload) -> {
+                  Reply.Builder told = reply.toBuilder();
+                  if (reply.hasListChanges()) {
+                    told.getListChangesBuilder().getRowsBuilderList().forEach(lie.change);
+                  }
+                  responder.reply(told.build(), Payload.of(new byte[payload.sizeBytes()]));
+                });
     sites.follow(0);
     stage.cluster.await("a pair", 60, () -> sites.row().hasNewest());
     stage.tap = MirrorStage.NONE;

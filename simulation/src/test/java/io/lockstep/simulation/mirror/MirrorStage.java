@@ -44,23 +44,20 @@ final class MirrorStage implements AutoCloseable {
   MirrorStage(long seed, int replicas, long segmentBytes) {
     Variants variants =
         Variants.production()
-            .withHandlers(
-                (host, handler) ->
-                    new RequestHandler() {
-                      @Override
-                      public void onRequest(Request request, Payload payload, Responder responder) {
-                        boolean service = responder.peer().address().startsWith("mirror");
-                        handler.onRequest(
-                            request,
-                            payload,
-                            service ? tap.onRequest(request, responder) : responder);
-                      }
+            .withHandlers((host, handler) ->
+                new RequestHandler() {
+                  @Override
+                  public void onRequest(Request request, Payload payload, Responder responder) {
+                    boolean service = responder.peer().address().startsWith("mirror");
+                    handler.onRequest(
+                        request, payload, service ? tap.onRequest(request, responder) : responder);
+                  }
 
-                      @Override
-                      public void onDisconnected(PeerIdentity peer) {
-                        handler.onDisconnected(peer);
-                      }
-                    });
+                  @Override
+                  public void onDisconnected(PeerIdentity peer) {
+                    handler.onDisconnected(peer);
+                  }
+                });
     cluster = new Cluster(seed, replicas, 0, variants);
     if (Boolean.getBoolean("story")) {
       cluster.time().tell(System.out::println);

@@ -43,12 +43,11 @@ class RoundMutantsTest {
   void seedsFindIt(Fuzzed mutant) {
     String found =
         patch(mutant.type, mutant.piece, mutant.replacement)
-            .assertCaughtBy(
-                () -> {
-                  for (long seed = 101; seed <= 140; seed++) {
-                    MirrorFuzzTest.play(seed, MirrorFuzzTest.Crashes.NEVER, 8);
-                  }
-                });
+            .assertCaughtBy(() -> {
+              for (long seed = 101; seed <= 140; seed++) {
+                MirrorFuzzTest.play(seed, MirrorFuzzTest.Crashes.NEVER, 8);
+              }
+            });
     System.out.println(mutant + ": " + found);
   }
 

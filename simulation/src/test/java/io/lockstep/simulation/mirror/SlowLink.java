@@ -41,22 +41,20 @@ final class SlowLink implements MirrorStage.Tap {
     messages += request.hasRenewSession() ? 0 : 1;
     callsMax = Math.max(callsMax, ++calls);
     firstNs = firstNs == 0 && read == 1 ? time.nowNs() : firstNs;
-    return responder.through(
-        (reply, payload) -> {
-          long frame = (long) reply.getSerializedSize() + payload.sizeBytes();
-          sizeBytes += frame + request.getSerializedSize();
-          freeNs =
-              Math.max(freeNs, time.nowNs()) + frame * MirrorStage.SECOND_NS / BYTES_PER_SECOND;
-          queueNsMax = Math.max(queueNsMax, freeNs - time.nowNs());
-          lastNs = read == 1 ? freeNs + DELAY_NS : lastNs;
-          time.at(
-              freeNs + DELAY_NS,
-              "link",
-              () -> {
-                calls--;
-                responder.reply(reply, payload);
-              });
-        });
+    return responder.through((reply, payload) -> {
+      long frame = (long) reply.getSerializedSize() + payload.sizeBytes();
+      sizeBytes += frame + request.getSerializedSize();
+      freeNs = Math.max(freeNs, time.nowNs()) + frame * MirrorStage.SECOND_NS / BYTES_PER_SECOND;
+      queueNsMax = Math.max(queueNsMax, freeNs - time.nowNs());
+      lastNs = read == 1 ? freeNs + DELAY_NS : lastNs;
+      time.at(
+          freeNs + DELAY_NS,
+          "link",
+          () -> {
+            calls--;
+            responder.reply(reply, payload);
+          });
+    });
   }
 
   /** How fast so many bytes were read. */

@@ -183,12 +183,11 @@ public class ReplicaRegistry {
   /** The replicas that could not be created, with the number of tries and the last reason. */
   public Map<Long, String> failures() {
     Map<Long, String> reasons = new TreeMap<>();
-    failures.forEach(
-        (set, failed) -> {
-          if (!records.containsKey(set)) {
-            reasons.put(set, "creating it failed " + failed);
-          }
-        });
+    failures.forEach((set, failed) -> {
+      if (!records.containsKey(set)) {
+        reasons.put(set, "creating it failed " + failed);
+      }
+    });
     return reasons;
   }
 

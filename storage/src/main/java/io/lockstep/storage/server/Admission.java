@@ -106,15 +106,14 @@ final class Admission {
     boolean accepted =
         context
             .control()
-            .execute(
-                () ->
-                    configs.await(
-                        call.party(),
-                        scope.set(),
-                        scope.epoch(),
-                        deadlineNs,
-                        () -> dispatch.run(request, call),
-                        late));
+            .execute(() ->
+                configs.await(
+                    call.party(),
+                    scope.set(),
+                    scope.epoch(),
+                    deadlineNs,
+                    () -> dispatch.run(request, call),
+                    late));
     if (!accepted) {
       late.run();
     }

@@ -22,11 +22,10 @@ final class BatchRoom {
     if (!shares.tryTake(party, count)) {
       return null;
     }
-    return responder.through(
-        (reply, payload) -> {
-          giveBack(party, count);
-          responder.reply(reply, payload);
-        });
+    return responder.through((reply, payload) -> {
+      giveBack(party, count);
+      responder.reply(reply, payload);
+    });
   }
 
   private synchronized void giveBack(String party, int count) {

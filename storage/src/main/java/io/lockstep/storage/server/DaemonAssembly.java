@@ -46,15 +46,14 @@ record DaemonAssembly(
     int filesMax = Math.max(8, options.openFilesMax() / agents.disks().size());
     agents
         .disks()
-        .forEach(
-            agent ->
-                disks.add(
-                    new DiskAgent(
-                        agent,
-                        new ObjectTable(
-                            tools.db(), directories, layers, buffers, filesMax, counters.objects),
-                        tools,
-                        dirtyMax)));
+        .forEach(agent ->
+            disks.add(
+                new DiskAgent(
+                    agent,
+                    new ObjectTable(
+                        tools.db(), directories, layers, buffers, filesMax, counters.objects),
+                    tools,
+                    dirtyMax)));
     int unsyncedMax = OpenFiles.affordable() / disks.size();
     disks.forEach(disk -> disk.table().openFiles().limitUnsynced(unsyncedMax));
     return new DaemonContext(

@@ -39,11 +39,10 @@ public final class DaemonCounters {
   DaemonCounters() {}
 
   void onFlush(FlushSample sample) {
-    flushes.updateAndGet(
-        old ->
-            Stream.concat(old.stream(), Stream.of(sample))
-                .skip(old.size() < Limits.FLUSH_SAMPLES ? 0 : 1)
-                .toList());
+    flushes.updateAndGet(old ->
+        Stream.concat(old.stream(), Stream.of(sample))
+            .skip(old.size() < Limits.FLUSH_SAMPLES ? 0 : 1)
+            .toList());
   }
 
   /** The latest test writes on the disk, oldest first. */

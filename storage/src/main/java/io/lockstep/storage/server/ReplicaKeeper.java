@@ -177,21 +177,20 @@ final class ReplicaKeeper {
       return;
     }
     long wallTimeNs = context.control().clock().wallTimeNs();
-    context.onIo(
-        () -> {
-          IOException failure = null;
-          try {
-            context.space().inodes().checkRoom(ReplicaDirectory.EMPTY_INODES);
-            rules.onCreate(context.directories().directory(set));
-            context.directories().ensure(set, request.getVolume(), wallTimeNs);
-          } catch (IOException e) {
-            failure = e;
-          } catch (Outcome e) {
-            failure = new IOException(e.getMessage(), e);
-          }
-          IOException problem = failure;
-          context.toControl(() -> onCreated(request, problem));
-        });
+    context.onIo(() -> {
+      IOException failure = null;
+      try {
+        context.space().inodes().checkRoom(ReplicaDirectory.EMPTY_INODES);
+        rules.onCreate(context.directories().directory(set));
+        context.directories().ensure(set, request.getVolume(), wallTimeNs);
+      } catch (IOException e) {
+        failure = e;
+      } catch (Outcome e) {
+        failure = new IOException(e.getMessage(), e);
+      }
+      IOException problem = failure;
+      context.toControl(() -> onCreated(request, problem));
+    });
   }
 
   private void onCreated(EnsureReplica request, IOException problem) {
@@ -310,18 +309,17 @@ final class ReplicaKeeper {
     }
     ErrorCode outcome = code;
     String reason = message;
-    context.toControl(
-        () -> {
-          deleting.remove(set);
-          if (outcome.isOk()) {
-            registry.onDeleted(set);
-            LOG.info("replica {} is deleted", Long.toHexString(set));
-          } else {
-            // The record stays DELETING; the next start of the daemon finishes the deletion.
-            LOG.error("replica {} cannot be deleted: {}", Long.toHexString(set), reason);
-          }
-          onDone.accept(outcome, reason);
-        });
+    context.toControl(() -> {
+      deleting.remove(set);
+      if (outcome.isOk()) {
+        registry.onDeleted(set);
+        LOG.info("replica {} is deleted", Long.toHexString(set));
+      } else {
+        // The record stays DELETING; the next start of the daemon finishes the deletion.
+        LOG.error("replica {} cannot be deleted: {}", Long.toHexString(set), reason);
+      }
+      onDone.accept(outcome, reason);
+    });
   }
 
   /** The replica is in step: from now on, the marks of others name all that it misses. */
@@ -412,18 +410,17 @@ final class ReplicaKeeper {
       return;
     }
     verify.onRegistryListed(registry.records(), registry.lastEpoch());
-    context.onIo(
-        () -> {
-          List<Long> found = null;
-          try {
-            found = context.directories().list(new ArrayList<>());
-            rules.onDiskListed();
-          } catch (IOException e) {
-            LOG.warn("verify cannot list replicas: {}", e.toString());
-          }
-          List<Long> directories = found;
-          context.toControl(() -> onDiskListed(verify, directories));
-        });
+    context.onIo(() -> {
+      List<Long> found = null;
+      try {
+        found = context.directories().list(new ArrayList<>());
+        rules.onDiskListed();
+      } catch (IOException e) {
+        LOG.warn("verify cannot list replicas: {}", e.toString());
+      }
+      List<Long> directories = found;
+      context.toControl(() -> onDiskListed(verify, directories));
+    });
   }
 
   private void onDiskListed(Verify verify, List<Long> directories) {

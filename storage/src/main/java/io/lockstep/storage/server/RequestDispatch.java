@@ -204,14 +204,13 @@ final class RequestDispatch {
       submit(call, request.getInode(), seal);
       return;
     }
-    context.toControl(
-        () -> {
-          if (call.replica().heal.tryLookAgain(request.getEpoch())) {
-            submit(call, request.getInode(), seal);
-          } else {
-            seal.onFailed(ErrorCode.BUSY, "the heal of this member has ended without the copy");
-          }
-        });
+    context.toControl(() -> {
+      if (call.replica().heal.tryLookAgain(request.getEpoch())) {
+        submit(call, request.getInode(), seal);
+      } else {
+        seal.onFailed(ErrorCode.BUSY, "the heal of this member has ended without the copy");
+      }
+    });
   }
 
   private void settle(SettleObject request, long fromSet, Call call) {

@@ -145,11 +145,10 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     context.layers().whenRegrouped(family -> context.toControl(() -> sweeper.onRegrouped(family)));
     context
         .disks()
-        .forEach(
-            disk ->
-                disk.table()
-                    .whenCorrupt(
-                        (key, block) -> context.toControl(() -> scrubber.onCorrupt(key, block))));
+        .forEach(disk ->
+            disk.table()
+                .whenCorrupt(
+                    (key, block) -> context.toControl(() -> scrubber.onCorrupt(key, block))));
   }
 
   /**
@@ -399,13 +398,12 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       return;
     }
     closing = true;
-    context.toControl(
-        () -> {
-          if (registration != null) {
-            registration.stop();
-          }
-          heals.stopAll();
-        });
+    context.toControl(() -> {
+      if (registration != null) {
+        registration.stop();
+      }
+      heals.stopAll();
+    });
     agents.onClose().run();
     leftovers.close();
     relay.close();
@@ -572,9 +570,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
         !registered
             && request.getEnsureReplica().getConfig().getMembersList().stream()
                 .filter(member -> member.getDaemon().equals(Convert.message(daemon())))
-                .anyMatch(
-                    member ->
-                        member.getMode() == MemberMode.RW.number() && member.getIncarnation() != 0);
+                .anyMatch(member ->
+                    member.getMode() == MemberMode.RW.number() && member.getIncarnation() != 0);
     if (isForAnother) {
       responder.fail(ErrorCode.BUSY, "the master has not answered this daemon yet");
       return;

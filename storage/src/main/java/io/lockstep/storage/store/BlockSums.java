@@ -81,12 +81,11 @@ final class BlockSums {
     int before = groups.size();
     groups
         .entrySet()
-        .removeIf(
-            entry -> {
-              boolean remove = gone.test(entry.getKey(), entry.getValue());
-              modifiedCount -= remove && entry.getValue().modified ? 1 : 0;
-              return remove;
-            });
+        .removeIf(entry -> {
+          boolean remove = gone.test(entry.getKey(), entry.getValue());
+          modifiedCount -= remove && entry.getValue().modified ? 1 : 0;
+          return remove;
+        });
     onGroups.accept(groups.size() - before);
   }
 

@@ -165,12 +165,9 @@ public final class LinkedLayers {
       }
     }
     Map<Long, Common> largest = new HashMap<>();
-    parts.forEach(
-        (set, byKin) ->
-            byKin.forEach(
-                (kin, bytes) ->
-                    largest.merge(
-                        set, new Common(kin, bytes), (a, b) -> a.bytes >= b.bytes ? a : b)));
+    parts.forEach((set, byKin) ->
+        byKin.forEach((kin, bytes) ->
+            largest.merge(set, new Common(kin, bytes), (a, b) -> a.bytes >= b.bytes ? a : b)));
     return Map.copyOf(largest);
   }
 }

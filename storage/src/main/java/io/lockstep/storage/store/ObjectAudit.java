@@ -300,11 +300,10 @@ public final class ObjectAudit {
   /** One block as it is on the disk, whatever the state of the copy. Nothing verifies it. */
   public byte[] uncheckedBlock(long offset) throws IOException {
     ByteBuffer block = ByteBuffer.allocate(BLOCK);
-    return onDisk(
-        found -> {
-          found.read(block, offset);
-          return Arrays.copyOf(block.array(), block.position());
-        });
+    return onDisk(found -> {
+      found.read(block, offset);
+      return Arrays.copyOf(block.array(), block.position());
+    });
   }
 
   /** Returns whether the object is inline, and has lost its bytes. It is stopped then. */

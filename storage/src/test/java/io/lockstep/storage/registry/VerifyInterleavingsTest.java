@@ -53,32 +53,29 @@ class VerifyInterleavingsTest {
     }
 
     void create(boolean fails) {
-      steps.add(
-          () -> {
-            registry.onEnsure(SET, 1, 0);
-            registry.onCreating(SET);
-          });
+      steps.add(() -> {
+        registry.onEnsure(SET, 1, 0);
+        registry.onCreating(SET);
+      });
       steps.add(() -> disk.add(SET));
-      steps.add(
-          () -> {
-            if (fails) {
-              disk.remove(SET);
-              registry.onCreateFailed(SET, "disk", 0);
-            } else {
-              registry.onCreated(SET);
-            }
-            expectLive = !fails;
-          });
+      steps.add(() -> {
+        if (fails) {
+          disk.remove(SET);
+          registry.onCreateFailed(SET, "disk", 0);
+        } else {
+          registry.onCreated(SET);
+        }
+        expectLive = !fails;
+      });
     }
 
     void delete() {
       steps.add(() -> registry.onDelete(SET));
       steps.add(() -> disk.remove(SET));
-      steps.add(
-          () -> {
-            registry.onDeleted(SET);
-            expectLive = false;
-          });
+      steps.add(() -> {
+        registry.onDeleted(SET);
+        expectLive = false;
+      });
     }
 
     World live() {

@@ -19,15 +19,14 @@ class RepairTableTest {
 
   @Test
   void impossibleCombinationIsABug() {
-    assertThatThrownBy(
-            () ->
-                TABLE.ask(
-                    Question.HAS_RIGHT,
-                    Repair.Step.KEEP,
-                    Repair.Kind.HEAL,
-                    Columns.Owner.NOBODY,
-                    false,
-                    false))
+    assertThatThrownBy(() ->
+            TABLE.ask(
+                Question.HAS_RIGHT,
+                Repair.Step.KEEP,
+                Repair.Kind.HEAL,
+                Columns.Owner.NOBODY,
+                false,
+                false))
         .hasMessageContaining("IMPOSSIBLE");
   }
 

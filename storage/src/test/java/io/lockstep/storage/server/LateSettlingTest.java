@@ -64,14 +64,13 @@ class LateSettlingTest {
       CompletableFuture<Void> goesOn = new CompletableFuture<>();
       cluster
           .peers()
-          .holdReplies(
-              request -> {
-                if (!request.hasHashObject()) {
-                  return null;
-                }
-                begun.complete(null);
-                return goesOn;
-              });
+          .holdReplies(request -> {
+            if (!request.hasHashObject()) {
+              return null;
+            }
+            begun.complete(null);
+            return goesOn;
+          });
       CompletableFuture<Answer> late = cluster.async(1, settle(cluster, 2), Payload.EMPTY);
       Await.result(begun);
       assertThat(cluster.read(1, 1, 0, SIZE).code()).isEqualTo(ErrorCode.CORRUPT);

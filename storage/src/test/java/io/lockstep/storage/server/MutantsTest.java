@@ -325,12 +325,10 @@ class MutantsTest {
       AtomicBoolean written = new AtomicBoolean();
       cluster
           .peers()
-          .holdReplies(
-              request ->
-                  request.getBodyCase() == BodyCase.PULL_OBJECT
-                          && written.compareAndSet(false, true)
-                      ? CompletableFuture.runAsync(() -> writeInTheMiddle(cluster))
-                      : null);
+          .holdReplies(request ->
+              request.getBodyCase() == BodyCase.PULL_OBJECT && written.compareAndSet(false, true)
+                  ? CompletableFuture.runAsync(() -> writeInTheMiddle(cluster))
+                  : null);
       cluster.adopt(true, 3);
       cluster.awaitHealed();
       assertThat(written).isTrue();

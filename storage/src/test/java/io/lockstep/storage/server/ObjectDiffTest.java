@@ -192,12 +192,11 @@ class ObjectDiffTest extends StorageCase {
   void trustingAHoleIsCaught() {
     String directory = root.toString();
     Patch.of(BlockPlaces.class, "addLost(new Range(at, holeEnd),", "addLost(Range.NONE,")
-        .assertCaughtBy(
-            () -> {
-              ObjectDiffTest test = new ObjectDiffTest();
-              test.root = Path.of(directory);
-              test.dataThatTheDiskHasTurnedIntoAHoleIsNoHole();
-            });
+        .assertCaughtBy(() -> {
+          ObjectDiffTest test = new ObjectDiffTest();
+          test.root = Path.of(directory);
+          test.dataThatTheDiskHasTurnedIntoAHoleIsNoHole();
+        });
   }
 
   @Test

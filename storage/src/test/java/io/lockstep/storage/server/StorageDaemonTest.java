@@ -109,23 +109,22 @@ class StorageDaemonTest {
       AtomicBoolean writing = new AtomicBoolean(true);
       AtomicReference<Throwable> failed = new AtomicReference<>();
       Thread writer =
-          new Thread(
-              () -> {
-                Random mine = new Random(seed + 1);
-                try {
-                  while (writing.get()) {
-                    int inode = 1 + mine.nextInt(inodes);
-                    if (mine.nextInt(20) == 0) {
-                      cluster.truncateAll(inode, LEASE, 3, mine.nextInt(size));
-                    } else {
-                      int length = 1 + mine.nextInt(20_000);
-                      cluster.writeAll(inode, LEASE, 3, mine.nextInt(size), bytes(mine, length));
-                    }
-                  }
-                } catch (Exception | AssertionError e) {
-                  failed.set(e);
+          new Thread(() -> {
+            Random mine = new Random(seed + 1);
+            try {
+              while (writing.get()) {
+                int inode = 1 + mine.nextInt(inodes);
+                if (mine.nextInt(20) == 0) {
+                  cluster.truncateAll(inode, LEASE, 3, mine.nextInt(size));
+                } else {
+                  int length = 1 + mine.nextInt(20_000);
+                  cluster.writeAll(inode, LEASE, 3, mine.nextInt(size), bytes(mine, length));
                 }
-              });
+              }
+            } catch (Exception | AssertionError e) {
+              failed.set(e);
+            }
+          });
       writer.start();
       cluster.adopt(false, 1, 2, 3);
       assertThat(cluster.read(3, 1, 0, 10).code()).isEqualTo(ErrorCode.NOT_READABLE);

@@ -221,14 +221,13 @@ class StorageProtocolTest extends StorageCase {
       CompletableFuture<Void> forgotten = new CompletableFuture<>();
       cluster
           .peers()
-          .holdReplies(
-              request -> {
-                if (!request.hasStatObject()) {
-                  return null;
-                }
-                looked.complete(null);
-                return forgotten;
-              });
+          .holdReplies(request -> {
+            if (!request.hasStatObject()) {
+              return null;
+            }
+            looked.complete(null);
+            return forgotten;
+          });
       cluster.adopt(true, 3);
       Await.result(looked);
       for (int member = 1; member <= 3; member++) {

@@ -27,11 +27,10 @@ class WrongRegistryTest extends StorageCase {
   private enum Poison {
     RECORD_DROPPED(registry -> registry.onDeleted(SET)),
     WRONG_STATE(registry -> registry.onDelete(SET)),
-    WRONG_VOLUME_AND_EPOCH(
-        registry -> {
-          registry.onDeleted(SET);
-          plant(registry, SET);
-        }),
+    WRONG_VOLUME_AND_EPOCH(registry -> {
+      registry.onDeleted(SET);
+      plant(registry, SET);
+    }),
     RECORD_TOO_MANY(registry -> plant(registry, OTHER)),
     CREATION_THAT_NOBODY_DOES(registry -> registry.onEnsure(OTHER, 1, 0));
 

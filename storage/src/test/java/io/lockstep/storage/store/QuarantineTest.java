@@ -31,11 +31,10 @@ class QuarantineTest {
         .containsExactlyInAnyOrder(second + ": nobody knows it", second + ": a file");
     assertThat(quarantine.list())
         .singleElement()
-        .satisfies(
-            left -> {
-              assertThat(left.reason()).isEqualTo(second + ": a later file");
-              assertThat(left.sinceNs()).isEqualTo(5 * DAY_NS);
-            });
+        .satisfies(left -> {
+          assertThat(left.reason()).isEqualTo(second + ": a later file");
+          assertThat(left.sinceNs()).isEqualTo(5 * DAY_NS);
+        });
     try (var files = Files.list(root.resolve("quarantine"))) {
       assertThat(files).as("the file and its reason").hasSize(2);
     }

@@ -164,12 +164,11 @@ class RocksDamageTest {
   @Test
   void findingThatDoesNotRepeatIsNoDamage() throws IOException {
     int[] attempts = {0};
-    DamagedDatabase.tryTwice(
-        () -> {
-          if (attempts[0]++ == 0) {
-            throw new DamagedDatabase("a torn read");
-          }
-        });
+    DamagedDatabase.tryTwice(() -> {
+      if (attempts[0]++ == 0) {
+        throw new DamagedDatabase("a torn read");
+      }
+    });
     assertThat(attempts[0]).isEqualTo(2);
   }
 

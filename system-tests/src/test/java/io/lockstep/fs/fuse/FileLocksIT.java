@@ -111,14 +111,13 @@ class FileLocksIT {
     List<Throwable> ends = new ArrayList<>();
     FileChannel other = open(there, "interrupted");
     Thread waiter =
-        new Thread(
-            () -> {
-              try {
-                other.lock();
-              } catch (IOException e) {
-                ends.add(e);
-              }
-            });
+        new Thread(() -> {
+          try {
+            other.lock();
+          } catch (IOException e) {
+            ends.add(e);
+          }
+        });
     waiter.start();
     waiter.join(500);
     waiter.interrupt();

@@ -204,15 +204,14 @@ class FuseMountIT extends MountedCase {
     List<Callable<Void>> writers = new ArrayList<>();
     for (int w = 0; w < 8; w++) {
       byte[] line = ("writer " + w + "\n").getBytes(UTF_8);
-      writers.add(
-          () -> {
-            int fd = Posix.open(in("f"), Posix.O_WRONLY | Posix.O_APPEND);
-            for (int i = 0; i < 100; i++) {
-              Posix.append(fd, line);
-            }
-            close(fd);
-            return null;
-          });
+      writers.add(() -> {
+        int fd = Posix.open(in("f"), Posix.O_WRONLY | Posix.O_APPEND);
+        for (int i = 0; i < 100; i++) {
+          Posix.append(fd, line);
+        }
+        close(fd);
+        return null;
+      });
     }
     together(writers);
     assertThat(stat(in("f")).size()).isEqualTo(8 * 100 * 9);
@@ -224,15 +223,14 @@ class FuseMountIT extends MountedCase {
       String name = "f" + round;
       List<Callable<Integer>> racers = new ArrayList<>();
       for (int r = 0; r < 8; r++) {
-        racers.add(
-            () -> {
-              try {
-                close(make(name));
-                return 0;
-              } catch (Failed e) {
-                return e.errno();
-              }
-            });
+        racers.add(() -> {
+          try {
+            close(make(name));
+            return 0;
+          } catch (Failed e) {
+            return e.errno();
+          }
+        });
       }
       List<Integer> results = together(racers);
       assertThat(results).containsOnlyOnce(0);
@@ -246,13 +244,12 @@ class FuseMountIT extends MountedCase {
       String name = in("f" + round);
       List<Callable<Long>> racers = new ArrayList<>();
       for (int r = 0; r < 8; r++) {
-        racers.add(
-            () -> {
-              int fd = Posix.open(name, Posix.O_RDWR | Posix.O_CREAT);
-              long inode = Posix.fstat(fd).ino();
-              close(fd);
-              return inode;
-            });
+        racers.add(() -> {
+          int fd = Posix.open(name, Posix.O_RDWR | Posix.O_CREAT);
+          long inode = Posix.fstat(fd).ino();
+          close(fd);
+          return inode;
+        });
       }
       assertThat(new HashSet<>(together(racers))).hasSize(1);
     }
@@ -346,13 +343,12 @@ class FuseMountIT extends MountedCase {
     List<Callable<Void>> makers = new ArrayList<>();
     for (int m = 0; m < 4; m++) {
       int first = m;
-      makers.add(
-          () -> {
-            for (int i = first; i < count; i += 4) {
-              check("mknod", C.mknod(path(in("f" + i)), Posix.S_IFREG | 0600, 0));
-            }
-            return null;
-          });
+      makers.add(() -> {
+        for (int i = first; i < count; i += 4) {
+          check("mknod", C.mknod(path(in("f" + i)), Posix.S_IFREG | 0600, 0));
+        }
+        return null;
+      });
     }
     together(makers);
     // The odd names are deleted while the directory is read; the even ones stay.

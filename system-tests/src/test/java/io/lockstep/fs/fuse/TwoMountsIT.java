@@ -146,13 +146,12 @@ class TwoMountsIT {
         AtomicInteger written = new AtomicInteger();
         AtomicBoolean enough = new AtomicBoolean();
         Future<?> writes =
-            threads.submit(
-                () -> {
-                  while (!enough.get() && written.get() < far) {
-                    Posix.pwrite(writer, new byte[1], written.getAndIncrement());
-                  }
-                  return null;
-                });
+            threads.submit(() -> {
+              while (!enough.get() && written.get() < far) {
+                Posix.pwrite(writer, new byte[1], written.getAndIncrement());
+              }
+              return null;
+            });
         while (written.get() < 10 && !writes.isDone()) {
           Thread.onSpinWait();
         }

@@ -169,11 +169,10 @@ class FailureRecipesIT {
   void tooFewReplicas() throws Exception {
     kill("storage-1", STORAGE);
     assertThat(operator.tries(Operator.briefly(write())).exitCode()).isEqualTo(Operator.TIMED_OUT);
-    Await.untilAsserted(
-        () ->
-            assertThat(complaint("heal status"))
-                .containsPattern("storage-1 .*away")
-                .containsPattern(STORAGE + " .*away"));
+    Await.untilAsserted(() ->
+        assertThat(complaint("heal status"))
+            .containsPattern("storage-1 .*away")
+            .containsPattern(STORAGE + " .*away"));
     operator.types("lockstep quickstart");
   }
 
@@ -193,10 +192,8 @@ class FailureRecipesIT {
     disk.begin(DiskFaults.Call.WRITE, Posix.EIO, directory.data(STORAGE), "objects");
     // Too large to begin as a row (P35).
     operator.types("seq 10000 | dd bs=1M iflag=fullblock conv=fsync of=" + demo.resolve("unlucky"));
-    Await.untilAsserted(
-        () ->
-            assertThat(complaint("doctor"))
-                .contains("the disk of " + STORAGE, "nput/output error"));
+    Await.untilAsserted(() ->
+        assertThat(complaint("doctor")).contains("the disk of " + STORAGE, "nput/output error"));
     assertThat(disk.end()).isPositive();
     Await.untilAsserted(() -> operator.types("lockstep heal status"));
     operator.types(startEmpty());
@@ -237,14 +234,13 @@ class FailureRecipesIT {
     // Too large to begin as a row (P35).
     String bytes = "yes precious | head -c 32K";
     operator.types(bytes + " | dd conv=fsync of=" + demo.resolve("rotten"));
-    Await.untilAsserted(
-        () ->
-            assertThat(
-                    operator
-                        .types("lockstep heal status --output json")
-                        .json()
-                        .findValuesAsString("dirty"))
-                .containsOnly("0"));
+    Await.untilAsserted(() ->
+        assertThat(
+                operator
+                    .types("lockstep heal status --output json")
+                    .json()
+                    .findValuesAsString("dirty"))
+            .containsOnly("0"));
     String object =
         operator.types("grep -rl precious " + directory.data(STORAGE) + "/replicas").out().trim();
     operator.types("echo rot | dd conv=notrunc of=" + object);

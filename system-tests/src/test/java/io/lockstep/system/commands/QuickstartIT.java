@@ -3,7 +3,6 @@ package io.lockstep.system.commands;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -26,6 +25,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the command {@code quickstart} as a newcomer runs it. Its five processes outlive the
@@ -74,12 +74,11 @@ class QuickstartIT {
     new ClusterDirectory(top)
         .records()
         .processes()
-        .forEach(
-            (role, process) -> {
-              if (process.isAlive()) {
-                running.put(role, process);
-              }
-            });
+        .forEach((role, process) -> {
+          if (process.isAlive()) {
+            running.put(role, process);
+          }
+        });
     return running;
   }
 

@@ -154,15 +154,14 @@ final class Crowd implements AutoCloseable {
   void assertUnharmed() throws Exception {
     site.assertAllRun();
     assertThat(site.failedAllocations() - failedAllocations).as("OutOfMemoryErrors").isZero();
-    each(
-        mount -> {
-          assertThat(mount.vfs.locks().owesLoss(mount.held.handle())).as("a lost lock").isFalse();
-          BareMount next = mounts.get((mount.index + 1) % mounts.size());
-          BareMount.Open file = mount.open(next.held.inode(), OpenMode.READ_WRITE);
-          assertThat(mount.lock(file, false)).as("a held lock").isEqualTo(ErrorCode.WOULD_BLOCK);
-          assertThat(mount.read(file, 0)).as("the last write").isEqualTo(next.written);
-          mount.close(file);
-        });
+    each(mount -> {
+      assertThat(mount.vfs.locks().owesLoss(mount.held.handle())).as("a lost lock").isFalse();
+      BareMount next = mounts.get((mount.index + 1) % mounts.size());
+      BareMount.Open file = mount.open(next.held.inode(), OpenMode.READ_WRITE);
+      assertThat(mount.lock(file, false)).as("a held lock").isEqualTo(ErrorCode.WOULD_BLOCK);
+      assertThat(mount.read(file, 0)).as("the last write").isEqualTo(next.written);
+      mount.close(file);
+    });
     assertThat(epochs())
         .as("the epochs of the sets, which rise when a member leaves the step")
         .containsAllEntriesOf(epochs);

@@ -51,12 +51,11 @@ final class Greed {
       }
       System.out.println("  two mounts hold " + taken + " locks");
       assertThat(taken).as("their locks").hasValueGreaterThan(LOCKS_EACH / 2);
-      crowd.each(
-          mount -> {
-            BareMount.Open file = mount.create(mount.find("home-" + mount.index), "locked");
-            assertThat(mount.lockByte(file, 0)).as("another mount's lock").isEqualTo(ErrorCode.OK);
-            mount.close(file);
-          });
+      crowd.each(mount -> {
+        BareMount.Open file = mount.create(mount.find("home-" + mount.index), "locked");
+        assertThat(mount.lockByte(file, 0)).as("another mount's lock").isEqualTo(ErrorCode.OK);
+        mount.close(file);
+      });
     } finally {
       Crowd.each(greedy, BareMount::unmount);
     }

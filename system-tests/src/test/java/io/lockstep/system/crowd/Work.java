@@ -37,15 +37,14 @@ final class Work {
     crowd.each(
         mount -> files.put(mount.index, mount.create(mount.find("home-" + mount.index), "state")));
     crowd.beginCounting();
-    crowd.each(
-        mount -> {
-          BareMount.Open file = files.get(mount.index);
-          for (long i = 0; i < CHECKPOINT_MIB; i++) {
-            mount.write(file, i * MIB, MIB, mount.index + i);
-          }
-          mount.sync(file);
-          mount.close(file);
-        });
+    crowd.each(mount -> {
+      BareMount.Open file = files.get(mount.index);
+      for (long i = 0; i < CHECKPOINT_MIB; i++) {
+        mount.write(file, i * MIB, MIB, mount.index + i);
+      }
+      mount.sync(file);
+      mount.close(file);
+    });
     long sent =
         crowd.mounts.stream()
             .flatMap(mount -> mount.messages.byKind().entrySet().stream())
@@ -55,15 +54,14 @@ final class Work {
     assertThat((double) sent / (Site.STORAGES * CHECKPOINT_MIB * crowd.mounts.size()))
         .as("writes for each one needed")
         .isLessThan(WRITES_MAX);
-    crowd.each(
-        mount -> {
-          int next = (mount.index + 1) % crowd.mounts.size();
-          BareMount.Open file = mount.open(files.get(next).inode(), OpenMode.READ);
-          for (long i = 0; i < CHECKPOINT_MIB; i++) {
-            assertThat(mount.read(file, i * MIB)).as("synced bytes").isEqualTo(next + i);
-          }
-          mount.close(file);
-        });
+    crowd.each(mount -> {
+      int next = (mount.index + 1) % crowd.mounts.size();
+      BareMount.Open file = mount.open(files.get(next).inode(), OpenMode.READ);
+      for (long i = 0; i < CHECKPOINT_MIB; i++) {
+        assertThat(mount.read(file, i * MIB)).as("synced bytes").isEqualTo(next + i);
+      }
+      mount.close(file);
+    });
   }
 
   /** Returns a new directory that these mounts have listed, and so have a lease on. */
@@ -128,14 +126,13 @@ final class Work {
     Crowd.each(installer, BareMount::unmount);
     crowd.beginCounting();
     crowd.each(Work::importAll);
-    crowd.each(
-        mount -> {
-          long before = mount.messages.total();
-          importAll(mount);
-          assertThat(mount.messages.total() - before)
-              .as("the messages of a second start on mount %d", mount.index)
-              .isLessThan(SECOND_START_MESSAGES_MAX);
-        });
+    crowd.each(mount -> {
+      long before = mount.messages.total();
+      importAll(mount);
+      assertThat(mount.messages.total() - before)
+          .as("the messages of a second start on mount %d", mount.index)
+          .isLessThan(SECOND_START_MESSAGES_MAX);
+    });
   }
 
   private static void install(BareMount mount) throws Outcome {

@@ -582,9 +582,8 @@ class CsiIT extends ClusterCase {
                   .getVolumesList())
           .map(VolumeRow::getName)
           .doesNotContain("private");
-      assertThatThrownBy(
-              () ->
-                  client.ask(Request.newBuilder().setCreateToken(CreateToken.getDefaultInstance())))
+      assertThatThrownBy(() ->
+              client.ask(Request.newBuilder().setCreateToken(CreateToken.getDefaultInstance())))
           .hasMessageContaining("may not send");
     }
     driver.refuses(
@@ -600,11 +599,10 @@ class CsiIT extends ClusterCase {
     driver.refuses("DeleteVolume", id("private:" + volume), Status.FAILED_PRECONDITION, "static");
 
     try (VolumeClient client = login.connect()) {
-      assertThatThrownBy(
-              () ->
-                  client.ask(
-                      Request.newBuilder()
-                          .setDeleteVolume(DeleteVolume.newBuilder().setName("private"))))
+      assertThatThrownBy(() ->
+              client.ask(
+                  Request.newBuilder()
+                      .setDeleteVolume(DeleteVolume.newBuilder().setName("private"))))
           .hasMessageContaining("has not made");
     }
     cannotUseTheSessionOfAnotherClaim(login, mount);

@@ -5,7 +5,6 @@ import static io.lockstep.core.Need.LOOP_DEVICES;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -29,6 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Lets the disks of three machines fail in each way, and follows the advice of {@code doctor}. Each
@@ -154,15 +154,14 @@ class FailingDisksIT {
     disk = spare;
     Await.untilAsserted(
         () -> assertThat(oak.types("lockstep heal status").out()).contains("ash-disk2"));
-    Await.untilAsserted(
-        () -> {
-          JsonNode events = oak.types("lockstep events --output json").json();
-          List<JsonNode> story = events.valueStream().skip(before).toList();
-          assertThat(story)
-              .extracting(event -> event.path("kind").asString())
-              .hasSizeLessThan(10)
-              .containsSubsequence("disk-lost", "disk-emptied");
-        });
+    Await.untilAsserted(() -> {
+      JsonNode events = oak.types("lockstep events --output json").json();
+      List<JsonNode> story = events.valueStream().skip(before).toList();
+      assertThat(story)
+          .extracting(event -> event.path("kind").asString())
+          .hasSizeLessThan(10)
+          .containsSubsequence("disk-lost", "disk-emptied");
+    });
     assertThat(shows(oak, "lockstep events")).contains(why);
     lead("elm");
     for (String listing : List.of("cluster status", "heal status", "storage list")) {
@@ -278,9 +277,8 @@ class FailingDisksIT {
     damageManifests(disk);
     damageManifests(directory(3).data(ClusterDirectory.MASTER));
     shows(ash, "lockstep cluster start");
-    Await.untilAsserted(
-        () ->
-            assertThat(oak.types("lockstep events").out())
-                .contains("master ash has repaired itself", "MANIFEST"));
+    Await.untilAsserted(() ->
+        assertThat(oak.types("lockstep events").out())
+            .contains("master ash has repaired itself", "MANIFEST"));
   }
 }

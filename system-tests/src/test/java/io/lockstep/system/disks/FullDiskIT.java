@@ -7,7 +7,6 @@ import static io.lockstep.fs.fuse.Posix.C;
 import static io.lockstep.fs.fuse.Posix.check;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.fs.fuse.Posix;
@@ -25,6 +24,7 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests disks that fill up: one full disk of three is a failed member, and three full disks give

@@ -2,12 +2,12 @@ package io.lockstep.system.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /** The events that tell of damage to one process, from now on. Confined to its test. */
 final class DamageEvents {

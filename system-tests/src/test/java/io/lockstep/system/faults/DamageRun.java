@@ -4,7 +4,6 @@ import static io.lockstep.system.rig.FaultCluster.VOLUME;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.system.faults.DamageStep.Crash;
 import io.lockstep.system.faults.DamageStep.Moment;
@@ -20,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Damages one block after another while a {@link SyncedLoad} works, and checks that the cluster

@@ -60,14 +60,13 @@ record DamageStep(Filesystem machine, DamageTarget target, Harm harm, Crash cras
   static List<DamageStep> parse(String steps) {
     return Stream.of(steps.split(",", -1))
         .map(step -> step.split(":", -1))
-        .map(
-            words ->
-                new DamageStep(
-                    Filesystem.valueOf(words[0]),
-                    DamageTarget.valueOf(words[1]),
-                    Harm.valueOf(words[2]),
-                    Crash.valueOf(words[3]),
-                    Moment.valueOf(words[4])))
+        .map(words ->
+            new DamageStep(
+                Filesystem.valueOf(words[0]),
+                DamageTarget.valueOf(words[1]),
+                Harm.valueOf(words[2]),
+                Crash.valueOf(words[3]),
+                Moment.valueOf(words[4])))
         .toList();
   }
 

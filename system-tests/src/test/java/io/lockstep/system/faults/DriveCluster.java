@@ -1,6 +1,5 @@
 package io.lockstep.system.faults;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.system.rig.Drive;
 import io.lockstep.system.rig.Drive.Filesystem;
@@ -16,6 +15,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Three machines, one for each filesystem. Each has a master and a storage daemon on one {@link

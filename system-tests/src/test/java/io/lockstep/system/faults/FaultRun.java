@@ -1,6 +1,5 @@
 package io.lockstep.system.faults;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.system.faults.FaultPlan.Step;
@@ -15,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Causes the faults of a plan, one after the other, while a load works. It waits for the recovery

@@ -101,9 +101,8 @@ final class SyncedFiles {
   void onSnapshot(String name) {
     expected.keySet().removeIf(file -> !file.startsWith(directory));
     Map.copyOf(expected)
-        .forEach(
-            (file, bytes) ->
-                expected.put(Path.of(".snapshots", name).resolve(file), bytes.clone()));
+        .forEach((file, bytes) ->
+            expected.put(Path.of(".snapshots", name).resolve(file), bytes.clone()));
   }
 
   /** Uses the writer's mount. Another one would recall its lease, and so end its dirty mark. */

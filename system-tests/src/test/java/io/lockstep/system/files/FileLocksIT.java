@@ -4,7 +4,6 @@ import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
@@ -32,6 +31,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests fcntl and flock locks over two real mounts. For lockd this process is two owners, one on
@@ -175,14 +175,13 @@ class FileLocksIT extends ClusterCase {
             lock(fd, fcntl.F_UNLCK, 1 - files.index(fd))
         """;
     Future<String> ended =
-        threads.submit(
-            () ->
-                TestCluster.shell(
-                    "python3 -c \"$@\"",
-                    program,
-                    here.resolve("records"),
-                    there.resolve("records"),
-                    go));
+        threads.submit(() ->
+            TestCluster.shell(
+                "python3 -c \"$@\"",
+                program,
+                here.resolve("records"),
+                there.resolve("records"),
+                go));
     try {
       Await.until("both wait", () -> waits() == 2);
     } finally {
@@ -211,14 +210,13 @@ class FileLocksIT extends ClusterCase {
     FileChannel other = open(there, "circle");
     List<Throwable> ends = new ArrayList<>();
     Thread waiter =
-        new Thread(
-            () -> {
-              try {
-                other.lock();
-              } catch (IOException e) {
-                ends.add(e);
-              }
-            });
+        new Thread(() -> {
+          try {
+            other.lock();
+          } catch (IOException e) {
+            ends.add(e);
+          }
+        });
     waiter.start();
     Await.until("the other waits", () -> waits() == 1);
     waiter.interrupt();

@@ -124,18 +124,17 @@ class FsxTest {
   List<DynamicTest> everyMutantIsSeen() {
     return mutants().entrySet().stream()
         .sorted(Map.Entry.comparingByKey())
-        .map(
-            mutant ->
-                DynamicTest.dynamicTest(
-                    mutant.getKey(),
-                    () -> {
-                      Path at = directory.resolve(mutant.getKey().replace(' ', '-'));
-                      java.nio.file.Files.createDirectories(at);
-                      Fsx fsx = fsx(mutant.getValue(), at);
-                      assertThatThrownBy(() -> fsx.run(STEPS))
-                          .isInstanceOfAny(Fsx.Differs.class, Posix.Failed.class);
-                      assertThat(fsx.trace()).isNotEmpty();
-                    }))
+        .map(mutant ->
+            DynamicTest.dynamicTest(
+                mutant.getKey(),
+                () -> {
+                  Path at = directory.resolve(mutant.getKey().replace(' ', '-'));
+                  java.nio.file.Files.createDirectories(at);
+                  Fsx fsx = fsx(mutant.getValue(), at);
+                  assertThatThrownBy(() -> fsx.run(STEPS))
+                      .isInstanceOfAny(Fsx.Differs.class, Posix.Failed.class);
+                  assertThat(fsx.trace()).isNotEmpty();
+                }))
         .toList();
   }
 }

@@ -101,13 +101,13 @@ class LargeFilesIT extends ClusterCase {
         "PATH=$PATH:/usr/sbin; truncate -s 4G image; mkfs.ext4 -q image\n"
             + mount
             + """
-        cp -a /usr/include ../inner/tree
-        dd if=/dev/urandom of=../inner/filler bs=1M count=100 conv=fsync
-        rm ../inner/filler; sync -f ../inner
-        before=$(stat -c %b image)
-        fstrim ../inner
-        (($(stat -c %b image) < before - 90 * 2048))
-        """);
+            cp -a /usr/include ../inner/tree
+            dd if=/dev/urandom of=../inner/filler bs=1M count=100 conv=fsync
+            rm ../inner/filler; sync -f ../inner
+            before=$(stat -c %b image)
+            fstrim ../inner
+            (($(stat -c %b image) < before - 90 * 2048))
+            """);
 
     script(
         here,
@@ -116,25 +116,25 @@ class LargeFilesIT extends ClusterCase {
             + cluster.process("here").pid()
             + "\n"
             + """
-        cd ..; mkdir sent; : >synced
-        for i in $(seq 100000); do
-          head -c 70000 /dev/urandom >sent/$i
-          mkdir inner/$i && cp sent/$i inner/$i/file && sync -d inner/$i/file inner/$i inner || break
-          echo $i >>synced
-          ((i != 60)) || (sleep 0.3; kill -9 $pid) &
-        done
-        wait
-        """);
+            cd ..; mkdir sent; : >synced
+            for i in $(seq 100000); do
+              head -c 70000 /dev/urandom >sent/$i
+              mkdir inner/$i && cp sent/$i inner/$i/file && sync -d inner/$i/file inner/$i inner || break
+              echo $i >>synced
+              ((i != 60)) || (sleep 0.3; kill -9 $pid) &
+            done
+            wait
+            """);
 
     script(
         cluster.mount("there", VOLUME),
         "PATH=$PATH:/usr/sbin; e2fsck -p -E journal_only image; e2fsck -fn image\n"
             + mount
             + """
-        (($(wc -l <../synced) >= 60))
-        while read -r i; do cmp ../sent/$i ../inner/$i/file; done <../synced
-        diff -r --no-dereference /usr/include ../inner/tree
-        """);
+            (($(wc -l <../synced) >= 60))
+            while read -r i; do cmp ../sent/$i ../inner/$i/file; done <../synced
+            diff -r --no-dereference /usr/include ../inner/tree
+            """);
     provesEqual();
   }
 

@@ -165,15 +165,15 @@ class LinuxFeaturesIT extends ClusterCase {
     assertThat(
             run(
                 """
-        echo hello >a/mapped
-        python3 -c "
-        import mmap, os
-        pages = mmap.mmap(os.open('a/mapped', os.O_RDWR), 5)
-        pages[0] = ord('j')
-        os.utime('a/mapped', (1000, 1000))
-        pages.close()"
-        echo $(stat -c %Y {a,b}/mapped) $(<b/mapped)
-        """))
+                echo hello >a/mapped
+                python3 -c "
+                import mmap, os
+                pages = mmap.mmap(os.open('a/mapped', os.O_RDWR), 5)
+                pages[0] = ord('j')
+                os.utime('a/mapped', (1000, 1000))
+                pages.close()"
+                echo $(stat -c %Y {a,b}/mapped) $(<b/mapped)
+                """))
         .isEqualTo("1000 1000 jello");
   }
 

@@ -4,7 +4,6 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.IO_URING;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Needs;
@@ -31,6 +30,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /** Tests files with segments of 1 MiB (P26) through two real mounts. */
 @SharedCluster
@@ -162,17 +162,17 @@ public class SegmentsIT extends ClusterCase {
   void lockedRecordAcrossABoundaryCountsForBothMounts() throws Exception {
     TestCluster.shell(
         """
-            count='
-            import fcntl, os, sys
-            fd, at = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT), 2**21 - 1
-            for _ in range(20):
-                fcntl.lockf(fd, fcntl.LOCK_EX, 2, at)
-                os.pwrite(fd, bytes(n + 1 for n in os.pread(fd, 2, at) or bytes(2)), at)
-                fcntl.lockf(fd, fcntl.LOCK_UN, 2, at)
-            '
-            python3 -c "$count" "$1" &
-            python3 -c "$count" "$2" && wait $!
-            """,
+        count='
+        import fcntl, os, sys
+        fd, at = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT), 2**21 - 1
+        for _ in range(20):
+            fcntl.lockf(fd, fcntl.LOCK_EX, 2, at)
+            os.pwrite(fd, bytes(n + 1 for n in os.pread(fd, 2, at) or bytes(2)), at)
+            fcntl.lockf(fd, fcntl.LOCK_UN, 2, at)
+        '
+        python3 -c "$count" "$1" &
+        python3 -c "$count" "$2" && wait $!
+        """,
         here.resolve("counted"),
         there.resolve("counted"));
 
@@ -183,24 +183,24 @@ public class SegmentsIT extends ClusterCase {
   void largestImageIsUsedToItsEndAndEmptied() throws Exception {
     TestCluster.shell(
         """
-    python3 - "$@" <<'END'
-    import errno, os, sys
-    here, there = (os.open(path, os.O_RDWR | os.O_CREAT) for path in sys.argv[1:])
-    end = 64 << 40
-    os.ftruncate(here, end)
-    for at in 10 << 40, end - 1:
-        os.pwrite(here, b'z', at)
-        assert os.pread(there, 2, at - 1) == bytes(1) + b'z'
-    try:
-        sys.exit(f'wrote {os.pwrite(here, bytes(1), end)} beyond the end')
-    except OSError as e:
-        assert e.errno == errno.EFBIG
-    os.ftruncate(here, 0)
-    assert os.fstat(here).st_blocks == os.fstat(there).st_blocks == 0
-    os.ftruncate(there, end)
-    assert os.pread(here, 2, end - 1) == bytes(1)
-    END
-    """,
+        python3 - "$@" <<'END'
+        import errno, os, sys
+        here, there = (os.open(path, os.O_RDWR | os.O_CREAT) for path in sys.argv[1:])
+        end = 64 << 40
+        os.ftruncate(here, end)
+        for at in 10 << 40, end - 1:
+            os.pwrite(here, b'z', at)
+            assert os.pread(there, 2, at - 1) == bytes(1) + b'z'
+        try:
+            sys.exit(f'wrote {os.pwrite(here, bytes(1), end)} beyond the end')
+        except OSError as e:
+            assert e.errno == errno.EFBIG
+        os.ftruncate(here, 0)
+        assert os.fstat(here).st_blocks == os.fstat(there).st_blocks == 0
+        os.ftruncate(there, end)
+        assert os.pread(here, 2, end - 1) == bytes(1)
+        END
+        """,
         here.resolve("image"),
         there.resolve("image"));
   }

@@ -6,7 +6,6 @@ import static io.lockstep.fs.fuse.Posix.check;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.fs.fuse.Posix;
@@ -21,6 +20,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import ru.serce.jnrfuse.struct.Statvfs;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests what programs see of holes and allocated blocks, on two mounts, both at once and after the

@@ -258,12 +258,12 @@ class TwoMountsIT extends ClusterCase {
     List<String> before = lateDrops();
     TestCluster.shell(
         """
-    for file in "$@"; do
-      { python3 -c 'import fcntl, os; fcntl.fcntl(1, fcntl.F_SETFL, os.O_APPEND)'
-        for i in $(seq 100); do echo 1234567; sleep 0.005; done; } 1<>"$file" &
-    done
-    wait
-    """,
+        for file in "$@"; do
+          { python3 -c 'import fcntl, os; fcntl.fcntl(1, fcntl.F_SETFL, os.O_APPEND)'
+            for i in $(seq 100); do echo 1234567; sleep 0.005; done; } 1<>"$file" &
+        done
+        wait
+        """,
         on(here),
         on(there));
     assertThat(Files.readString(Path.of(on(third)))).isEqualTo("1234567\n".repeat(200));
@@ -290,10 +290,10 @@ class TwoMountsIT extends ClusterCase {
     String modes =
         TestCluster.shell(
             """
-    exec 3>"$1"
-    write() { setpriv --reuid=1234 printf x >&3; }
-    for file in "$2" "$1"; do write; write; chmod 4666 "$file"; write; stat -c %a "$2"; done
-    """,
+            exec 3>"$1"
+            write() { setpriv --reuid=1234 printf x >&3; }
+            for file in "$2" "$1"; do write; write; chmod 4666 "$file"; write; stat -c %a "$2"; done
+            """,
             on(here), on(there));
     assertThat(modes.lines()).containsExactly("666", "666");
   }
@@ -305,15 +305,15 @@ class TwoMountsIT extends ClusterCase {
     String owners =
         TestCluster.shell(
             """
-    exec 3>"$1"
-    unshare --user sleep 1000 >&- 2>&- & namespace=$!
-    trap 'kill $namespace' EXIT
-    until [ "$(readlink /proc/$!/ns/user)" != "$(readlink /proc/$$/ns/user)" ]; do sleep 0.01; done
-    for map in uid_map gid_map; do echo 0 5000 100 >/proc/$!/$map; done
-    give() { nsenter --user --target $namespace perl -e "chown $1, $1, *STDOUT" >&3; }
-    chown 5001:5001 "$1"; give 7; stat -c %u "$2"
-    chown 5100:5100 "$2"; give 8; stat -c %u "$2"
-    """,
+            exec 3>"$1"
+            unshare --user sleep 1000 >&- 2>&- & namespace=$!
+            trap 'kill $namespace' EXIT
+            until [ "$(readlink /proc/$!/ns/user)" != "$(readlink /proc/$$/ns/user)" ]; do sleep 0.01; done
+            for map in uid_map gid_map; do echo 0 5000 100 >/proc/$!/$map; done
+            give() { nsenter --user --target $namespace perl -e "chown $1, $1, *STDOUT" >&3; }
+            chown 5001:5001 "$1"; give 7; stat -c %u "$2"
+            chown 5100:5100 "$2"; give 8; stat -c %u "$2"
+            """,
             on(here), on(there));
     assertThat(owners.lines()).containsExactly("5007", "5100");
   }

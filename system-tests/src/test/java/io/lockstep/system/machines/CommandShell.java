@@ -2,7 +2,6 @@ package io.lockstep.system.machines;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import tools.jackson.databind.ObjectMapper;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.io.BufferedReader;
@@ -17,6 +16,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * One JVM on a machine, which runs command after command. That saves the start of a process for
@@ -67,11 +67,10 @@ final class CommandShell implements AutoCloseable {
     PrintStream answers = System.out;
     System.setOut(System.err);
     Thread.currentThread()
-        .setUncaughtExceptionHandler(
-            (thread, failure) -> {
-              failure.printStackTrace();
-              System.exit(1);
-            });
+        .setUncaughtExceptionHandler((thread, failure) -> {
+          failure.printStackTrace();
+          System.exit(1);
+        });
     ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     BufferedReader lines = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {

@@ -40,11 +40,11 @@ class LongOutageIT extends ClusterCase {
   /** More calls than a mount has threads. */
   private static final String CROWD =
       """
-        python3 -c 'import concurrent.futures as f, os
-        fd = os.open("link", os.O_PATH | os.O_NOFOLLOW)
-        print(flush=True); input()
-        list(f.ThreadPoolExecutor(600).map(lambda _: os.readlink("", dir_fd=fd), range(600)))'
-        """;
+      python3 -c 'import concurrent.futures as f, os
+      fd = os.open("link", os.O_PATH | os.O_NOFOLLOW)
+      print(flush=True); input()
+      list(f.ThreadPoolExecutor(600).map(lambda _: os.readlink("", dir_fd=fd), range(600)))'
+      """;
 
   @BeforeAll
   static void start() throws Exception {

@@ -4,7 +4,6 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.faults.LoadProcess;
@@ -28,6 +27,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A cluster of three machines, set up by the lines of the README. The tests share it, and each
@@ -94,7 +94,9 @@ class MachinesIT {
       Files.delete(demo(writer).resolve("stream"));
     }
     JsonNode masters = machines.lockstep(2, "master", "list", "--output=json").json();
-    assertThat(masters).hasSize(3).noneMatch(row -> row.path("role").asString().contains("no vote"));
+    assertThat(masters)
+        .hasSize(3)
+        .noneMatch(row -> row.path("role").asString().contains("no vote"));
   }
 
   /**

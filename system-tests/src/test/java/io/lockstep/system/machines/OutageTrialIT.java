@@ -5,7 +5,6 @@ import static io.lockstep.core.Need.ROOT;
 import static io.lockstep.system.machines.SteadyWork.failed;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
 import io.lockstep.system.rig.Machines;
@@ -29,6 +28,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Real programs on a cluster of three machines only pause during an outage (P32, P33). The programs

@@ -2,8 +2,6 @@ package io.lockstep.system.machines;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.ObjectMapper;
 import io.lockstep.system.rig.Machines;
 import io.lockstep.system.rig.TestCluster;
 import java.io.IOException;
@@ -11,6 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * The programs of {@code steady-work.py} on machine 1 or 2. They end with their machine at the

@@ -71,11 +71,10 @@ class FloodIT extends ClusterCase {
     Path group = (isFirst ? first : first.getParent()).resolve("lockstep-flood-" + process.pid());
     cluster.directory().records().grouping(group);
     Files.createDirectory(group);
-    cluster.closes(
-        () -> {
-          Await.exit(process);
-          Files.delete(group);
-        });
+    cluster.closes(() -> {
+      Await.exit(process);
+      Files.delete(group);
+    });
     // Microseconds of each 100,000.
     Files.writeString(group.resolve(isFirst ? "cpu.cfs_quota_us" : "cpu.max"), "50000");
     Files.writeString(group.resolve("cgroup.procs"), Long.toString(process.pid()));

@@ -130,15 +130,15 @@ class RestoresIT extends ClusterCase {
     script(
         cluster.mount("here", VOLUME),
         """
-     python3 - %s metadata backup ../first --dir .. <<'END'
-     import os, subprocess, sys
-     file = os.open(".", os.O_TMPFILE | os.O_RDWR)
-     subprocess.run(sys.argv[1:], check=True)
-     os.write(file, b"0")
-     os.fsync(file)
-     os.link(f"/proc/self/fd/{file}", "linked", dst_dir_fd=os.open(".", os.O_RDONLY))
-     END
-     """
+        python3 - %s metadata backup ../first --dir .. <<'END'
+        import os, subprocess, sys
+        file = os.open(".", os.O_TMPFILE | os.O_RDWR)
+        subprocess.run(sys.argv[1:], check=True)
+        os.write(file, b"0")
+        os.fsync(file)
+        os.link(f"/proc/self/fd/{file}", "linked", dst_dir_fd=os.open(".", os.O_RDONLY))
+        END
+        """
             .formatted(Shell.quote(TestCluster.launcher())));
     cluster.stop("here");
 

@@ -4,7 +4,6 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.TestCluster.Said;
@@ -12,6 +11,7 @@ import io.lockstep.tools.cluster.TokenText;
 import io.lockstep.wire.message.JoinToken;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /** Types the commands of mirrors on two clusters, also wrongly, twice, and at the wrong site. */
 @Tag("soak")

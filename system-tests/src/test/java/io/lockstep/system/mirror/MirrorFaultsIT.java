@@ -97,10 +97,9 @@ class MirrorFaultsIT extends TwoClusters {
     b.finds("the mirror " + volume + " lags by", "10.77.0.1", "promote");
     a.finds("the mirror of " + volume + " at b-" + volume + " lags by", "", "link");
     for (Operator site : List.of(a, b)) {
-      Await.untilAsserted(
-          () ->
-              assertThat(site.types("lockstep events").out())
-                  .containsPattern("warning .*" + volume + " is .* behind"));
+      Await.untilAsserted(() ->
+          assertThat(site.types("lockstep events").out())
+              .containsPattern("warning .*" + volume + " is .* behind"));
       assertThat(site.types("curl -s --noproxy '*' 127.0.0.1:9400/metrics").out())
           .containsPattern("lockstep_mirror_lag_seconds\\{.*" + volume + ".*} [1-9]\\d")
           .containsPattern("lockstep_mirror_late\\{.*" + volume + ".*} 1");

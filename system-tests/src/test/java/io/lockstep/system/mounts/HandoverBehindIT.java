@@ -59,11 +59,10 @@ class HandoverBehindIT extends ClusterCase {
   @Test
   @Order(1)
   void upgradesGiveNoWrongAnswer() throws Exception {
-    watchThrough(
-        () -> {
-          behind.upgrade(() -> () -> true);
-          strict.upgrade(() -> () -> true);
-        });
+    watchThrough(() -> {
+      behind.upgrade(() -> () -> true);
+      strict.upgrade(() -> () -> true);
+    });
   }
 
   @Test

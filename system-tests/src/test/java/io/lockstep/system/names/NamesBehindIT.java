@@ -3,7 +3,6 @@ package io.lockstep.system.names;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
@@ -30,6 +29,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import tools.jackson.databind.JsonNode;
 
 /** Tests real mounts that answer changes of names themselves (P18). */
 @SharedCluster
@@ -231,14 +231,13 @@ class NamesBehindIT extends ClusterCase {
     CountDownLatch running = new CountDownLatch(2);
     Threads threads = new Threads();
     Map.of("a", ofA, "b", ofB)
-        .forEach(
-            (who, directory) ->
-                threads.start(
-                    who,
-                    () -> {
-                      shellIn(directory, script, who);
-                      running.countDown();
-                    }));
+        .forEach((who, directory) ->
+            threads.start(
+                who,
+                () -> {
+                  shellIn(directory, script, who);
+                  running.countDown();
+                }));
     long longestMs = 0;
     for (int i = 0; running.getCount() > 0 && !threads.hasFailed(); i++) {
       long startNs = System.nanoTime();

@@ -2,8 +2,6 @@ package io.lockstep.system.programs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.core.type.TypeReference;
-import tools.jackson.databind.ObjectMapper;
 import io.lockstep.core.Await;
 import io.lockstep.system.rig.FaultCluster;
 import io.lockstep.system.rig.TestCluster;
@@ -16,6 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiPredicate;
+import tools.jackson.core.type.TypeReference;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * The databases of {@code committers.py}, which commit without a pause. They end when this is

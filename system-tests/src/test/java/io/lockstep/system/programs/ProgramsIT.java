@@ -162,11 +162,8 @@ class ProgramsIT {
     System.out.println(round + ": " + table.get(round));
     table
         .get(round)
-        .forEach(
-            (program, tally) ->
-                tally
-                    .wrong()
-                    .forEach(text -> complaints.add(round + ", " + program + ", " + text)));
+        .forEach((program, tally) ->
+            tally.wrong().forEach(text -> complaints.add(round + ", " + program + ", " + text)));
     TestCluster.removeTree(point.resolve(round));
   }
 
@@ -312,11 +309,10 @@ class ProgramsIT {
     StringBuilder text = new StringBuilder("commits checked / commits that failed / restarts\n");
     text.append(" ".repeat(22));
     programs.forEach(program -> text.append("%16s".formatted(program)));
-    table.forEach(
-        (name, row) -> {
-          text.append("\n%-22s".formatted(name));
-          programs.forEach(program -> text.append("%16s".formatted(cell(row.get(program)))));
-        });
+    table.forEach((name, row) -> {
+      text.append("\n%-22s".formatted(name));
+      programs.forEach(program -> text.append("%16s".formatted(cell(row.get(program)))));
+    });
     System.out.println(text);
   }
 

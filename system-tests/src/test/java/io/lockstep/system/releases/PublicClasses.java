@@ -125,15 +125,10 @@ final class PublicClasses {
     // An abstract method that was left out would later count as a new duty of subclasses.
     return facts().stream()
         .filter(fact -> !isInternal.test(classOf(fact)))
-        .filter(
-            fact ->
-                fact.contains(" abstract ")
-                    || isMemberOfARecord(fact)
-                    || MENTION
-                        .matcher(fact)
-                        .results()
-                        .map(used -> used.group(1))
-                        .noneMatch(isInternal))
+        .filter(fact ->
+            fact.contains(" abstract ")
+                || isMemberOfARecord(fact)
+                || MENTION.matcher(fact).results().map(used -> used.group(1)).noneMatch(isInternal))
         .toList();
   }
 

@@ -72,15 +72,14 @@ class ReleasedClassesTest {
             .toList();
     assertThat(packages)
         .isNotEmpty()
-        .allSatisfy(
-            directory -> {
-              boolean offered = released.contains(directory.toString().split("io/lockstep/")[1]);
-              assertThat(directory.resolve("package-info.java"))
-                  .content(UTF_8)
-                  .as("%s", directory)
-                  .contains(offered ? RELEASED : INTERNAL)
-                  .doesNotContain(offered ? INTERNAL : RELEASED);
-            });
+        .allSatisfy(directory -> {
+          boolean offered = released.contains(directory.toString().split("io/lockstep/")[1]);
+          assertThat(directory.resolve("package-info.java"))
+              .content(UTF_8)
+              .as("%s", directory)
+              .contains(offered ? RELEASED : INTERNAL)
+              .doesNotContain(offered ? INTERNAL : RELEASED);
+        });
   }
 
   public abstract static class Before {

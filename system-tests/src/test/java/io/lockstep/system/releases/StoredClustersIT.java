@@ -4,8 +4,6 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.ObjectMapper;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.metadata.backup.Restore;
@@ -30,6 +28,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * What a release has stored opens whole, and answers with the JSON keys and metrics of that
@@ -75,11 +75,11 @@ class StoredClustersIT extends ClusterCase {
     script(
         demo,
         """
-    file=$(find . -type f -size -8M -printf '%s %p\\n' | sort -n | tail -n 1 | cut -d' ' -f2-)
-    cp "$file" ../grown
-    head -c 3M /dev/urandom | tee -a "$file" >>../grown
-    dd if="$file" bs=1M iflag=direct status=none | cmp - ../grown
-    """);
+        file=$(find . -type f -size -8M -printf '%s %p\\n' | sort -n | tail -n 1 | cut -d' ' -f2-)
+        cp "$file" ../grown
+        head -c 3M /dev/urandom | tee -a "$file" >>../grown
+        dd if="$file" bs=1M iflag=direct status=none | cmp - ../grown
+        """);
   }
 
   /** A long test checks the keys of the last release. */
@@ -257,17 +257,16 @@ class StoredClustersIT extends ClusterCase {
     for (Map.Entry<String, JsonNode> released :
         new ObjectMapper().readTree(expected.resolve(file).toFile()).properties()) {
       String[] words = (released.getKey() + " --output=json").split(" ");
-      Await.untilAsserted(
-          () -> {
-            TestCluster.Said said = cluster.ask(words);
-            Set<String> missing = keys("", released.getValue());
-            missing.removeAll(keys("", said.json()));
-            // A counter of lockd appears with its first event.
-            missing.removeIf(key -> key.startsWith(".counters."));
-            // The releases contradict each other here: the later one has names.
-            missing.remove("[].missedBy[] is NUMBER");
-            assertThat(missing).as("%s: %s", released.getKey(), said.err()).isEmpty();
-          });
+      Await.untilAsserted(() -> {
+        TestCluster.Said said = cluster.ask(words);
+        Set<String> missing = keys("", released.getValue());
+        missing.removeAll(keys("", said.json()));
+        // A counter of lockd appears with its first event.
+        missing.removeIf(key -> key.startsWith(".counters."));
+        // The releases contradict each other here: the later one has names.
+        missing.remove("[].missedBy[] is NUMBER");
+        assertThat(missing).as("%s: %s", released.getKey(), said.err()).isEmpty();
+      });
     }
   }
 

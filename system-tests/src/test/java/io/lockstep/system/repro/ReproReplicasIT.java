@@ -3,7 +3,6 @@ package io.lockstep.system.repro;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
@@ -13,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The reproductions of Longhorn's issues 9953 and 9942, as a user runs them. Longhorn's variants
@@ -62,6 +62,7 @@ class ReproReplicasIT {
   @Tag("soak")
   void longhornBeforeItsFixNeverComesBack() throws Exception {
     JsonNode report = repro(1, "crash-loop", "--variant=longhorn-before");
-    assertThat(report.path("problem").asString()).contains("creating it failed", "is there already");
+    assertThat(report.path("problem").asString())
+        .contains("creating it failed", "is there already");
   }
 }

@@ -2,7 +2,6 @@ package io.lockstep.system.rig;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.io.IOException;
@@ -15,6 +14,7 @@ import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.LifecycleMethodExecutionExceptionHandler;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Base of tests that share one cluster of real processes for the whole class. If a test fails, the

@@ -1,6 +1,5 @@
 package io.lockstep.system.rig;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.records.ProcessIdentity;
@@ -11,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Runs a cluster in a network of its own, on disks that can lose power, and causes faults in it.

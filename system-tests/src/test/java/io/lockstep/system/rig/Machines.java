@@ -84,11 +84,10 @@ public final class Machines implements AutoCloseable {
   }
 
   public void awaitHealed(int machine) {
-    Await.untilAsserted(
-        () ->
-            assertThat(succeed(machine, "heal", "status", "--output=json"))
-                .contains("clean")
-                .doesNotContain("healing", "waiting", "away", "out of step"));
+    Await.untilAsserted(() ->
+        assertThat(succeed(machine, "heal", "status", "--output=json"))
+            .contains("clean")
+            .doesNotContain("healing", "waiting", "away", "out of step"));
   }
 
   /** The words before a command that runs on a machine. */
@@ -107,14 +106,14 @@ public final class Machines implements AutoCloseable {
     intoPrivateMounts = List.of("nsenter", "--mount", "-t", switchPid(), "--");
     String script =
         """
-    PATH=$PATH:/usr/sbin; cd "$0"
-    truncate -s 256M tmp.img; mkfs.ext4 -q tmp.img; mkdir tmp; mount -o loop tmp.img tmp; chmod 1777 tmp
-    for kept in "$0" "$1"; do
-      [[ $kept != /tmp/* ]] || { mkdir -p ".$kept"; mount --rbind "$kept" ".$kept"; }
-    done
-    mount --rbind tmp /tmp
-    mountpoint "$0/tmp"
-    """;
+        PATH=$PATH:/usr/sbin; cd "$0"
+        truncate -s 256M tmp.img; mkfs.ext4 -q tmp.img; mkdir tmp; mount -o loop tmp.img tmp; chmod 1777 tmp
+        for kept in "$0" "$1"; do
+          [[ $kept != /tmp/* ]] || { mkdir -p ".$kept"; mount --rbind "$kept" ".$kept"; }
+        done
+        mount --rbind tmp /tmp
+        mountpoint "$0/tmp"
+        """;
     Said said =
         run(
             1,

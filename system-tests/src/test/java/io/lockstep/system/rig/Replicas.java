@@ -2,11 +2,11 @@ package io.lockstep.system.rig;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Judges the replicas of all volumes. The master owns their modes, but knows their marks only from

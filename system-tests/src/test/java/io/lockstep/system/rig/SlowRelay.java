@@ -65,12 +65,11 @@ final class SlowRelay {
 
   private static ServerSocket listen(int port, SlowRelay relay) throws IOException {
     ServerSocket server = new ServerSocket(port);
-    start(
-        () -> {
-          while (true) {
-            relay.pass(server.accept());
-          }
-        });
+    start(() -> {
+      while (true) {
+        relay.pass(server.accept());
+      }
+    });
     return server;
   }
 
@@ -81,14 +80,13 @@ final class SlowRelay {
   /** Runs until the work ends, or a socket that it uses. */
   private static void start(Work work) {
     Thread thread =
-        new Thread(
-            () -> {
-              try {
-                work.run();
-              } catch (IOException | InterruptedException e) {
-                // The connection has ended, and both of its sockets are closed.
-              }
-            });
+        new Thread(() -> {
+          try {
+            work.run();
+          } catch (IOException | InterruptedException e) {
+            // The connection has ended, and both of its sockets are closed.
+          }
+        });
     thread.start();
   }
 

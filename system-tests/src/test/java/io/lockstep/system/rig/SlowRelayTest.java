@@ -45,14 +45,13 @@ class SlowRelayTest {
       assertThat(client.getInputStream().read()).isEqualTo(1);
       assertThat(System.nanoTime() - startNs).isGreaterThanOrEqualTo(2 * DELAY_NS);
       CompletableFuture<byte[]> received =
-          CompletableFuture.supplyAsync(
-              () -> {
-                try {
-                  return client.getInputStream().readNBytes(sent.length);
-                } catch (IOException e) {
-                  throw new AssertionError(e);
-                }
-              });
+          CompletableFuture.supplyAsync(() -> {
+            try {
+              return client.getInputStream().readNBytes(sent.length);
+            } catch (IOException e) {
+              throw new AssertionError(e);
+            }
+          });
       client.getOutputStream().write(sent);
       assertThat(Arrays.equals(received.get(), sent)).isTrue();
       client.shutdownOutput();

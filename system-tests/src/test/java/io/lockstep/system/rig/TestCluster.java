@@ -1,8 +1,5 @@
 package io.lockstep.system.rig;
 
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.ObjectMapper;
-import tools.jackson.databind.node.ObjectNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.ChildJvm;
 import io.lockstep.core.DurableFiles;
@@ -35,6 +32,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Runs a cluster of real processes and real mounts in a directory of its own. The processes end

@@ -4,7 +4,6 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
@@ -27,6 +26,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /** Quotas for users, groups and directories on real mounts (P50). */
 @Tag("long")
@@ -93,10 +93,8 @@ class AccountQuotasIT extends ClusterCase {
     cluster.awaitRest();
 
     set(VOLUME + "/pieces", "1GiB");
-    Await.untilAsserted(
-        () ->
-            assertThat(metrics())
-                .containsPattern("lockstep_quota_max_bytes.*\"directory /pieces\""));
+    Await.untilAsserted(() ->
+        assertThat(metrics()).containsPattern("lockstep_quota_max_bytes.*\"directory /pieces\""));
     limitUnderWork(demo);
     agreesWithARecount(demo);
   }
@@ -156,23 +154,22 @@ class AccountQuotasIT extends ClusterCase {
 
   /** Extended attributes of an earlier release do not count, and the work sets none. */
   private static void agreesWithARecount(Path mount) {
-    Await.untilAsserted(
-        () -> {
-          JsonNode listing = cluster.ask("quota", "list", VOLUME, "--all", "--output=json").json();
-          assertThat(listing.path("counting").asBoolean(true)).isFalse();
-          Map<String, List<Long>> said = new TreeMap<>();
-          for (JsonNode row : listing.path("accounts")) {
-            String kind = row.path("kind").asString();
-            said.put(
-                kind + " " + row.path(kind.equals("directory") ? "name" : "id").asString(),
-                List.of(row.path("files").asLong(), row.path("bytes").asLong()));
-          }
-          said.remove("each-user null");
-          assertThat(said).containsKeys("user 4001", "group 4000", "directory /work");
-          assertThat(said).isEqualTo(recount(mount, said.keySet()));
-          assertThat(surveyedOwners()).hasSizeGreaterThan(3);
-          assertThat(said).containsAllEntriesOf(surveyedOwners());
-        });
+    Await.untilAsserted(() -> {
+      JsonNode listing = cluster.ask("quota", "list", VOLUME, "--all", "--output=json").json();
+      assertThat(listing.path("counting").asBoolean(true)).isFalse();
+      Map<String, List<Long>> said = new TreeMap<>();
+      for (JsonNode row : listing.path("accounts")) {
+        String kind = row.path("kind").asString();
+        said.put(
+            kind + " " + row.path(kind.equals("directory") ? "name" : "id").asString(),
+            List.of(row.path("files").asLong(), row.path("bytes").asLong()));
+      }
+      said.remove("each-user null");
+      assertThat(said).containsKeys("user 4001", "group 4000", "directory /work");
+      assertThat(said).isEqualTo(recount(mount, said.keySet()));
+      assertThat(surveyedOwners()).hasSizeGreaterThan(3);
+      assertThat(said).containsAllEntriesOf(surveyedOwners());
+    });
   }
 
   private static Map<String, List<Long>> surveyedOwners() throws Exception {
@@ -234,14 +231,13 @@ class AccountQuotasIT extends ClusterCase {
             refused as 5001 touch {1..9}
             test $(find . -user 5001 | wc -l) = 5
             """);
-    Await.untilAsserted(
-        () -> {
-          assertThat(cluster.ask("doctor").out())
-              .contains("the quota of user 5002 in volume demo", "quota set demo --user 5002")
-              .contains("the quota of user 5001", "the file quota of user 5001");
-          assertThat(cluster.ask("events").out())
-              .contains("user 5001 in volume demo", "user 5002 in volume demo");
-        });
+    Await.untilAsserted(() -> {
+      assertThat(cluster.ask("doctor").out())
+          .contains("the quota of user 5002 in volume demo", "quota set demo --user 5002")
+          .contains("the quota of user 5001", "the file quota of user 5001");
+      assertThat(cluster.ask("events").out())
+          .contains("user 5001 in volume demo", "user 5002 in volume demo");
+    });
     script(
         first, FUNCTIONS + "cd homes; chown 5002 5001; as 5001 dd if=/dev/zero of=1 bs=1M count=1");
   }
@@ -279,11 +275,10 @@ class AccountQuotasIT extends ClusterCase {
             "demo/work/t1 1G", "do not nest",
             "/mnt/demo/work 1G", "not a path on this machine",
             "nothing/work 1G", "no volume \"nothing\"");
-    messages.forEach(
-        (words, message) -> {
-          Said said = cluster.ask(("quota set " + words).split(" "));
-          assertThat(said.exitCode()).as(words).isIn(1, 2);
-          assertThat(said.err()).contains(message);
-        });
+    messages.forEach((words, message) -> {
+      Said said = cluster.ask(("quota set " + words).split(" "));
+      assertThat(said.exitCode()).as(words).isIn(1, 2);
+      assertThat(said.err()).contains(message);
+    });
   }
 }

@@ -3,8 +3,6 @@ package io.lockstep.system.volumes;
 import static io.lockstep.core.Need.FUSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.ObjectMapper;
 import io.lockstep.core.Await;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Needs;
@@ -24,6 +22,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Longhorn's test of snapshots and rebuilds in many threads, for files (E-A6). Each thread has a
@@ -110,14 +110,13 @@ class BranchesIT extends ClusterCase {
   private void whileWorking(String what, Threads.Work fault) throws Exception {
     CompletableFuture<Void> writing = new CompletableFuture<>();
     Threads threads =
-        start(
-            volume -> {
-              volume.grow("before");
-              writing.complete(null);
-              volume.grow("meanwhile");
-              volume.delete("before");
-              volume.change();
-            });
+        start(volume -> {
+          volume.grow("before");
+          writing.complete(null);
+          volume.grow("meanwhile");
+          volume.delete("before");
+          volume.change();
+        });
     Await.until("a thread writes", STEP_TIME, () -> writing.isDone() || threads.hasFailed());
     fault.run();
     threads.join(STEP_TIME);

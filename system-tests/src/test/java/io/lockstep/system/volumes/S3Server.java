@@ -97,8 +97,8 @@ final class S3Server implements AutoCloseable {
         Files.writeString(
             directory.resolve("keys.json"),
             """
-        {"Version": 1, "AccessKeyId": "test-id", "SecretAccessKey": "test-key", "Expiration": "2100-01-01T00:00:00Z"}
-        """);
+            {"Version": 1, "AccessKeyId": "test-id", "SecretAccessKey": "test-key", "Expiration": "2100-01-01T00:00:00Z"}
+            """);
     return "AWS_CONTAINER_CREDENTIALS_FULL_URI=none AWS_SHARED_CREDENTIALS_FILE="
         + Files.writeString(
             directory.resolve("keys"), "[default]\ncredential_process = cat " + said);

@@ -147,16 +147,14 @@ class UndeleteIT extends ClusterCase {
   void cancelledCopyLeavesNothingAndTheNextRemovesWhatAKilledOneLeft() throws Exception {
     AtomicReference<Undelete> first = new AtomicReference<>();
     first.set(
-        new Undelete(
-            (files, bytes) -> {
-              assertThat(undelete("cancelled").err()).contains("another undelete");
-              assertThatCode(() -> script(here, "mkdir killed; cp -a .lockstep-* killed"))
-                  .doesNotThrowAnyException();
-              first.get().cancel();
-            }));
-    assertThatThrownBy(
-            () ->
-                first.get().run(here + "/cancelled", null, null, ZonedDateTime.now(ZoneOffset.UTC)))
+        new Undelete((files, bytes) -> {
+          assertThat(undelete("cancelled").err()).contains("another undelete");
+          assertThatCode(() -> script(here, "mkdir killed; cp -a .lockstep-* killed"))
+              .doesNotThrowAnyException();
+          first.get().cancel();
+        }));
+    assertThatThrownBy(() ->
+            first.get().run(here + "/cancelled", null, null, ZonedDateTime.now(ZoneOffset.UTC)))
         .hasMessageContaining("interrupted");
     script(here, "test ! -e cancelled; test ! -e .lockstep-*; mv killed/.lockstep-* .");
     assertThat(undelete("cancelled").out()).contains("2 files");

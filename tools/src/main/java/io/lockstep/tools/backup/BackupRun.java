@@ -2,7 +2,6 @@ package io.lockstep.tools.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
@@ -25,6 +24,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Makes one backup: a snapshot, its mount, and a run of restic. restic also saves what it could
@@ -72,11 +72,9 @@ public final class BackupRun {
     this.status = cluster.status();
     this.volume =
         ClusterAccess.volume(status, job.volume())
-            .orElseThrow(
-                () ->
-                    UserError.failed(
-                        "no volume \"%s\" (lockstep volume list shows what there is)",
-                        job.volume()));
+            .orElseThrow(() ->
+                UserError.failed(
+                    "no volume \"%s\" (lockstep volume list shows what there is)", job.volume()));
     this.origin = String.format("%016x-%d", status.getCluster(), volume.getVolume());
     this.known =
         volume.getBackupsList().stream()
@@ -125,10 +123,8 @@ public final class BackupRun {
     List<StoredBackup> after = repository.list();
     StoredBackup made =
         newest(after.stream().filter(each -> !before.contains(each)).toList())
-            .orElseThrow(
-                () ->
-                    UserError.failed(
-                        "the new backup has vanished from %s", job.target().location()));
+            .orElseThrow(() ->
+                UserError.failed("the new backup has vanished from %s", job.target().location()));
     note(NoteBackup.newBuilder().setSucceeded(true).setSnapshotMs(snapshotMs));
     try {
       maintain(repository, before.stream().filter(after::contains).toList(), leftovers);
@@ -225,10 +221,9 @@ public final class BackupRun {
       return cluster.snapshots(job.volume()).stream()
           .filter(row -> row.getState().equals("READY") && row.getPair().getCommittedMs() != 0)
           .reduce((older, newer) -> newer)
-          .orElseThrow(
-              () ->
-                  UserError.failed(
-                      "mirror %s has no whole copy yet: see lockstep mirror status", job.volume()));
+          .orElseThrow(() ->
+              UserError.failed(
+                  "mirror %s has no whole copy yet: see lockstep mirror status", job.volume()));
     }
     if (job.snapshot().isEmpty()) {
       return SnapshotRow.getDefaultInstance();

@@ -75,11 +75,10 @@ final class HttpRoute {
         url.getHost().matches("localhost|127\\.[\\d.]+|\\[::1]")
             || Stream.of(variable("no_proxy").split(",", -1))
                 .map(entry -> "." + entry.strip().replaceFirst("^\\*?\\.", ""))
-                .anyMatch(
-                    end ->
-                        end.equals(".*")
-                            || ("." + url.getHost()).endsWith(end)
-                            || ("." + url.getAuthority()).endsWith(end));
+                .anyMatch(end ->
+                    end.equals(".*")
+                        || ("." + url.getHost()).endsWith(end)
+                        || ("." + url.getAuthority()).endsWith(end));
     return direct ? "" : variable(url.getProtocol() + "_proxy");
   }
 

@@ -43,12 +43,11 @@ public final class JobTurns {
     while (!turns.isOver()) {
       turns
           .tryStart(System.nanoTime())
-          .ifPresent(
-              job ->
-                  underWay.put(
-                      job,
-                      CompletableFuture.runAsync(
-                          () -> turn.accept(job), task -> new Thread(task, "backup").start())));
+          .ifPresent(job ->
+              underWay.put(
+                  job,
+                  CompletableFuture.runAsync(
+                      () -> turn.accept(job), task -> new Thread(task, "backup").start())));
       CompletableFuture.anyOf(underWay.values().toArray(CompletableFuture<?>[]::new))
           .completeOnTimeout(null, 1, TimeUnit.SECONDS)
           .join();

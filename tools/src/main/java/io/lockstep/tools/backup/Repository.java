@@ -1,6 +1,5 @@
 package io.lockstep.tools.backup;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.backup.Restic.Call;
@@ -16,6 +15,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /** The backups in one target. Confined to the thread of its job. */
 public final class Repository {
@@ -40,11 +40,10 @@ public final class Repository {
   /** Oldest first, also those that are not complete. */
   public List<StoredBackup> list() throws UserError, IOException {
     return tryList()
-        .orElseThrow(
-            () ->
-                UserError.failed(
-                    "there are no backups in %s: is the name right, and its disk mounted?",
-                    target.location()));
+        .orElseThrow(() ->
+            UserError.failed(
+                "there are no backups in %s: is the name right, and its disk mounted?",
+                target.location()));
   }
 
   /** Empty if the target has no repository. */

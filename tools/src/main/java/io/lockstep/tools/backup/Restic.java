@@ -2,12 +2,10 @@ package io.lockstep.tools.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import tools.jackson.core.JacksonException;
-import tools.jackson.databind.JsonNode;
-import io.lockstep.tools.records.Json;
 import io.lockstep.core.IoReason;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.records.Json;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,6 +29,8 @@ import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Runs restic on one target, and turns its failures into one sentence. Confined to the thread of
@@ -309,18 +309,17 @@ final class Restic {
         .map(Restic::plain)
         .map(line -> target.withoutKeys(line, keys))
         .filter(line -> !line.isEmpty())
-        .forEach(
-            line -> {
-              Stream.of(Symptom.values()).filter(each -> each.isIn(line)).forEach(symptoms::add);
-              if (Symptom.FULL.isIn(line) || FATAL.matcher(line).find()) {
-                abort.complete(line);
-              } else {
-                kept.add(line);
-              }
-              if (kept.size() > LINES_MAX) {
-                kept.remove(LINES_MAX - 1);
-              }
-            });
+        .forEach(line -> {
+          Stream.of(Symptom.values()).filter(each -> each.isIn(line)).forEach(symptoms::add);
+          if (Symptom.FULL.isIn(line) || FATAL.matcher(line).find()) {
+            abort.complete(line);
+          } else {
+            kept.add(line);
+          }
+          if (kept.size() > LINES_MAX) {
+            kept.remove(LINES_MAX - 1);
+          }
+        });
     return String.join("; ", kept);
   }
 

@@ -2,12 +2,10 @@ package io.lockstep.tools.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import tools.jackson.core.JacksonException;
-import tools.jackson.databind.JsonNode;
-import io.lockstep.tools.records.Json;
 import io.lockstep.core.GroupTimeout;
 import io.lockstep.core.IoReason;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.records.Json;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -18,6 +16,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Finds the keys for S3, before restic starts: if it found none by itself, it would ask the cloud's

@@ -1,11 +1,11 @@
 package io.lockstep.tools.backup;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.metadata.catalogue.VolumeOperations;
 import io.lockstep.tools.UserError;
 import java.time.OffsetDateTime;
 import java.util.List;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A snapshot of restic that Lockstep has made. Its one directory has the name of the volume.

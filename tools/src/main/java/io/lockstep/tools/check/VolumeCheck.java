@@ -311,11 +311,10 @@ public final class VolumeCheck {
           break;
         }
       }
-      missing.forEach(
-          member ->
-              skipped.add(
-                  member.name()
-                      + " has failed during the check: the rest of what it holds was not compared"));
+      missing.forEach(member ->
+          skipped.add(
+              member.name()
+                  + " has failed during the check: the rest of what it holds was not compared"));
       members.removeAll(missing);
     }
 
@@ -337,11 +336,10 @@ public final class VolumeCheck {
         try {
           long after = cursor;
           page =
-              patiently(
-                  () ->
-                      members.contains(member)
-                          ? member.objects(after, PAGE_ENTRIES)
-                          : ListMarksReply.getDefaultInstance());
+              patiently(() ->
+                  members.contains(member)
+                      ? member.objects(after, PAGE_ENTRIES)
+                      : ListMarksReply.getDefaultInstance());
         } catch (Outcome e) {
           skipped.add("objects without a file: " + e.getMessage());
           return;

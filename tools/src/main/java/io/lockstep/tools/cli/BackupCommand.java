@@ -84,15 +84,14 @@ final class BackupCommand extends CommandGroup {
 
   private static Table results(List<BackupRun.Result> results) {
     Table table = new Table("BACKUP", "VOLUME", "NEW FILES", "CHANGED", "UNCHANGED", "ADDED");
-    results.forEach(
-        each ->
-            table.row(
-                each.id().substring(0, 8),
-                each.volume(),
-                each.newFiles(),
-                each.changedFiles(),
-                each.unchangedFiles(),
-                Words.bytes(each.addedBytes())));
+    results.forEach(each ->
+        table.row(
+            each.id().substring(0, 8),
+            each.volume(),
+            each.newFiles(),
+            each.changedFiles(),
+            each.unchangedFiles(),
+            Words.bytes(each.addedBytes())));
     return table;
   }
 
@@ -199,16 +198,12 @@ final class BackupCommand extends CommandGroup {
       List<StoredBackup> backups =
           new Repository(target.target(), messages(output))
               .list().stream()
-                  .filter(
-                      each ->
-                          each.complete()
-                              && (volume == null || each.volume().equals(volume.text())))
+                  .filter(each ->
+                      each.complete() && (volume == null || each.volume().equals(volume.text())))
                   .toList();
       Table table = new Table("BACKUP", "VOLUME", "CREATED", "ORIGIN");
-      backups.forEach(
-          each ->
-              table.row(
-                  each.shortId(), each.volume(), Words.time(each.createdMs()), each.origin()));
+      backups.forEach(each ->
+          table.row(each.shortId(), each.volume(), Words.time(each.createdMs()), each.origin()));
       output.print(backups, table);
       return 0;
     }

@@ -142,10 +142,9 @@ final class ClientCommand extends CommandGroup {
   private static boolean isClient(IdentityRow row) {
     return row.getGrantsCount() > 0
         && row.getGrantsList().stream()
-            .allMatch(
-                grant ->
-                    grant.getRole() == RoleMessage.CLIENT
-                        || grant.getRole() == RoleMessage.PROVISIONER);
+            .allMatch(grant ->
+                grant.getRole() == RoleMessage.CLIENT
+                    || grant.getRole() == RoleMessage.PROVISIONER);
   }
 
   private static List<IdentityRow> identities(AdminConnection connection) throws Outcome {
@@ -418,9 +417,8 @@ final class ClientCommand extends CommandGroup {
       List<String> steps = new ArrayList<>();
       connection.status(ClusterOptions.ASK_NS).getDaemonsList().stream()
           .filter(daemon -> daemon.getMachine().equals(name))
-          .forEach(
-              daemon ->
-                  steps.add("lockstep storage remove --gone " + Shell.quote(daemon.getName())));
+          .forEach(daemon ->
+              steps.add("lockstep storage remove --gone " + Shell.quote(daemon.getName())));
       if (MasterViews.of(connection).stream().anyMatch(master -> master.master().equals(name))) {
         steps.add("lockstep master remove " + Shell.quote(name));
       }

@@ -89,12 +89,10 @@ final class ClusterCommand extends CommandGroup {
         MasterViews.explain(view.masters(), output.err());
         boolean complete = StorageAdmin.explain(connection, status, output.err());
         DaemonWarnings.of(status)
-            .forEach(
-                each ->
-                    output
-                        .err()
-                        .println(
-                            Words.oneLine(each.what() + ": " + each.why() + "; " + each.next())));
+            .forEach(each ->
+                output
+                    .err()
+                    .println(Words.oneLine(each.what() + ": " + each.why() + "; " + each.next())));
         String zones = ZoneSafety.of(status, view).sentence();
         if (!zones.isEmpty()) {
           output.err().println(zones);

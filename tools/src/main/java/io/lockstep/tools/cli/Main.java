@@ -78,13 +78,12 @@ public final class Main implements Callable<Integer> {
     CommandLine lockstep = new CommandLine(new Main());
     lockstep.getCommandSpec().version("lockstep " + Version.TEXT);
     lockstep.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, new GroupedHelp());
-    commands.forEach(
-        (name, command) -> {
-          if (all || name.equals(named) || name.equals(HELP)) {
-            lockstep.addSubcommand(
-                name, upgrade && name.equals(named) ? MountUpgradeCommand.Parent.class : command);
-          }
-        });
+    commands.forEach((name, command) -> {
+      if (all || name.equals(named) || name.equals(HELP)) {
+        lockstep.addSubcommand(
+            name, upgrade && name.equals(named) ? MountUpgradeCommand.Parent.class : command);
+      }
+    });
     addHelpOptions(lockstep);
     return lockstep
         .registerConverter(Path.class, new PathConverter())

@@ -70,12 +70,11 @@ final class MasterAdmin {
     try (AdminConnection connection = cluster.connect()) {
       List<MasterView> masters = MasterViews.of(connection);
       Table table = wide.table(List.of("MASTER", "ADDRESS", "ROLE", "STATE"), "VERSION");
-      masters.forEach(
-          each ->
-              table.row(
-                  wide.cells(
-                      List.of(each.master(), each.address(), each.role(), each.stateInWords()),
-                      LockViews.dash(each.version()))));
+      masters.forEach(each ->
+          table.row(
+              wide.cells(
+                  List.of(each.master(), each.address(), each.role(), each.stateInWords()),
+                  LockViews.dash(each.version()))));
       output.print(masters, table);
       MasterViews.explain(masters, output.err());
       return output.explain(MasterViews.ill(masters));

@@ -92,12 +92,11 @@ final class Misuse {
     int skipped = group.getCommandSpec().qualifiedName().length() + 1;
     return names.stream()
         .distinct()
-        .flatMap(
-            name ->
-                descendants(group)
-                    .filter(each -> each.getCommandName().equals(name))
-                    .map(each -> each.getCommandSpec().qualifiedName().substring(skipped))
-                    .sorted())
+        .flatMap(name ->
+            descendants(group)
+                .filter(each -> each.getCommandName().equals(name))
+                .map(each -> each.getCommandSpec().qualifiedName().substring(skipped))
+                .sorted())
         .toList();
   }
 

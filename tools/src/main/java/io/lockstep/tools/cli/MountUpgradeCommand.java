@@ -94,11 +94,10 @@ final class MountUpgradeCommand implements Callable<Integer> {
       throw UserError.failed("no volume is mounted on %s", point.directory());
     }
     return MountRecord.keptOn(ClusterDirectory.state(), point.directory())
-        .orElseThrow(
-            () ->
-                UserError.failed(
-                    "the mount on %s has no keeper of this user: unmount it, then mount it with -o handover",
-                    point.directory()));
+        .orElseThrow(() ->
+            UserError.failed(
+                "the mount on %s has no keeper of this user: unmount it, then mount it with -o handover",
+                point.directory()));
   }
 
   /** Returns the pid of the successor, when it serves. */

@@ -55,12 +55,11 @@ final class ScrubCommand implements Callable<Integer> {
       Table table =
           new Table("VOLUME", "STORAGE", "FILES", "READ", "WRONG", "REPAIRED", "LOST", "NOTE");
       Map<List<String>, ScrubRun.Result> lines = new LinkedHashMap<>();
-      results.forEach(
-          each ->
-              lines.merge(
-                  List.of(volume(status, each.set()), each.storage(), each.problem()),
-                  each,
-                  ScrubCommand::sum));
+      results.forEach(each ->
+          lines.merge(
+              List.of(volume(status, each.set()), each.storage(), each.problem()),
+              each,
+              ScrubCommand::sum));
       for (ScrubRun.Result each : lines.values()) {
         table.row(
             volume(status, each.set()),

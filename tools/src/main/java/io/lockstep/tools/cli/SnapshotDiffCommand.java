@@ -1,7 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.tools.records.Json;
-import tools.jackson.core.JsonGenerator;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
@@ -18,6 +16,7 @@ import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.records.Json;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DiffSnapshots;
 import io.lockstep.wire.message.DiffSnapshotsReply.Row;
@@ -38,6 +37,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.core.JsonGenerator;
 
 /**
  * {@code lockstep snapshot diff}. Prints as it goes, so a diff of any size fits. Confined to the

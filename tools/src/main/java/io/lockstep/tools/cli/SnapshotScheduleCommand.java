@@ -130,10 +130,8 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
   private void announce(ListSnapshotsReply all, SnapshotSchedule wanted) {
     long made =
         all.getSnapshotsList().stream()
-            .filter(
-                row ->
-                    row.getEverySeconds() == wanted.getEverySeconds()
-                        && row.getState().equals("READY"))
+            .filter(row ->
+                row.getEverySeconds() == wanted.getEverySeconds() && row.getState().equals("READY"))
             .count();
     if (made > wanted.getKeep()) {
       output

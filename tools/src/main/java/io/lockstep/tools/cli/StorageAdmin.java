@@ -143,9 +143,8 @@ final class StorageAdmin {
     moves.getMovesList().stream()
         .filter(RepairViews::lacksRoom)
         .findFirst()
-        .ifPresent(
-            move ->
-                err.println("lockstep: next: " + Words.oneLine(Remedies.forNoRoom(status, move))));
+        .ifPresent(move ->
+            err.println("lockstep: next: " + Words.oneLine(Remedies.forNoRoom(status, move))));
     ClassFindings.of(status, "").forEach(each -> err.println(each.causeLine()));
     LostStorage.explain(status, err);
     err.flush();

@@ -104,13 +104,12 @@ public record ClientRights(List<VolumeRight> volumes) {
 
   public List<GrantMessage> grants() {
     return volumes.stream()
-        .map(
-            right ->
-                GrantMessage.newBuilder()
-                    .setRole(RoleMessage.CLIENT)
-                    .setVolume(right.volume)
-                    .setReadOnly(right.readOnly)
-                    .build())
+        .map(right ->
+            GrantMessage.newBuilder()
+                .setRole(RoleMessage.CLIENT)
+                .setVolume(right.volume)
+                .setReadOnly(right.readOnly)
+                .build())
         .toList();
   }
 

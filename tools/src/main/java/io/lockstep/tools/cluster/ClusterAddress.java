@@ -119,13 +119,9 @@ public record ClusterAddress(List<String> masters, Path secretFile) {
     return ClusterDirectory.latest()
         .or(() -> machines.size() == 1 ? Optional.of(machines.get(0)) : Optional.empty())
         // Without its certificate, a machine is in no list, and its owner needs to hear that.
-        .or(
-            () ->
-                Optional.of(ClusterDirectory.usualMachine())
-                    .filter(
-                        usual ->
-                            usual.isMachine()
-                                && !usual.exists()
-                                && Files.exists(usual.mastersFile())));
+        .or(() ->
+            Optional.of(ClusterDirectory.usualMachine())
+                .filter(usual ->
+                    usual.isMachine() && !usual.exists() && Files.exists(usual.mastersFile())));
   }
 }

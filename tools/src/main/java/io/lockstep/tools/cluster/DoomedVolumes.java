@@ -30,11 +30,10 @@ public record DoomedVolumes(List<VolumeRow> rows) {
     return new DoomedVolumes(
         rows.stream()
             .filter(row -> !row.getDeletion().getHeld())
-            .filter(
-                row ->
-                    row.getSetsList().stream()
-                        .flatMap(set -> set.getMembersList().stream())
-                        .anyMatch(member -> daemons.contains(member.getDaemon())))
+            .filter(row ->
+                row.getSetsList().stream()
+                    .flatMap(set -> set.getMembersList().stream())
+                    .anyMatch(member -> daemons.contains(member.getDaemon())))
             .toList());
   }
 

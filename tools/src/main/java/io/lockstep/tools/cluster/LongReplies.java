@@ -83,11 +83,9 @@ public final class LongReplies implements RequestFilter {
   }
 
   private Responder splitting(Responder responder) {
-    return responder.through(
-        (reply, payload) ->
-            responder.reply(
-                reply.getSerializedSize() > PART_BYTES ? keep(reply.toByteString()) : reply,
-                payload));
+    return responder.through((reply, payload) ->
+        responder.reply(
+            reply.getSerializedSize() > PART_BYTES ? keep(reply.toByteString()) : reply, payload));
   }
 
   /** Returns the first part. Its id cannot be guessed, so only the asker gets the others. */

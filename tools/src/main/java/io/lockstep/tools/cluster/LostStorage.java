@@ -34,12 +34,11 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
       }
       status.getDaemonsList().stream()
           .filter(DaemonRow::getAlive)
-          .filter(
-              back ->
-                  follows(status, lost, back)
-                      || (members.contains(lost.getDaemon())
-                          && !members.contains(back.getDaemon())
-                          && isSame(lost, back)))
+          .filter(back ->
+              follows(status, lost, back)
+                  || (members.contains(lost.getDaemon())
+                      && !members.contains(back.getDaemon())
+                      && isSame(lost, back)))
           .findFirst()
           .ifPresent(back -> found.add(new LostStorage(lost, back)));
     }
@@ -107,11 +106,9 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
     Set<ByteString> members = members(status);
     return status.getDaemonsList().stream()
         .filter(DaemonRow::getAlive)
-        .filter(
-            daemon ->
-                !members.contains(daemon.getDaemon())
-                    || status.getDaemonsList().stream()
-                        .anyMatch(lost -> follows(status, lost, daemon)))
+        .filter(daemon ->
+            !members.contains(daemon.getDaemon())
+                || status.getDaemonsList().stream().anyMatch(lost -> follows(status, lost, daemon)))
         .anyMatch(daemon -> names.stream().anyMatch(name -> isSecond(daemon, name)));
   }
 

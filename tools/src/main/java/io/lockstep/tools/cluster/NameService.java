@@ -44,11 +44,10 @@ public enum NameService {
     }
     return ask(List.of(text), NUMBER_SECONDS).keySet().stream()
         .findFirst()
-        .orElseThrow(
-            () ->
-                UserError.failed(
-                    "this machine knows no %s \"%s\": check the name, or give the number that the %s has where the volume is mounted",
-                    noun, text, noun));
+        .orElseThrow(() ->
+            UserError.failed(
+                "this machine knows no %s \"%s\": check the name, or give the number that the %s has where the volume is mounted",
+                noun, text, noun));
   }
 
   /** Leaves out the numbers that have no name here. */

@@ -74,14 +74,13 @@ public final class Probe {
   private static ProcessState best(List<Probe> probes) {
     CompletableFuture<ProcessState> best = new CompletableFuture<>();
     for (Probe probe : probes) {
-      probe.state.thenAccept(
-          state -> {
-            if (state == ProcessState.RUNNING) {
-              best.complete(state);
-            } else if (probes.stream().allMatch(each -> each.state.isDone())) {
-              best.complete(Collections.min(probes.stream().map(Probe::await).toList()));
-            }
-          });
+      probe.state.thenAccept(state -> {
+        if (state == ProcessState.RUNNING) {
+          best.complete(state);
+        } else if (probes.stream().allMatch(each -> each.state.isDone())) {
+          best.complete(Collections.min(probes.stream().map(Probe::await).toList()));
+        }
+      });
     }
     return best.join();
   }

@@ -40,11 +40,10 @@ public final class TokenText {
       throw UserError.misuse("%s has several join commands; keep only one", source);
     }
     return tryParse(parts[parts.length - 1].replaceAll("[\"']", ""))
-        .orElseThrow(
-            () ->
-                UserError.misuse(
-                    "%s has no join token; save the whole join command as it was printed, and nothing else",
-                    source));
+        .orElseThrow(() ->
+            UserError.misuse(
+                "%s has no join token; save the whole join command as it was printed, and nothing else",
+                source));
   }
 
   /** Fails if the text is no token, for example because a part of it was not copied. */

@@ -61,11 +61,10 @@ public final class PastTime {
     } catch (UserError noAge) {
       Span span =
           span(text, now)
-              .orElseThrow(
-                  () ->
-                      UserError.misuse(
-                          "%s is \"%s\", expected a duration or a past time, written like 15min, 7d, yesterday, 14:00 or 2026-03-01",
-                          name, text));
+              .orElseThrow(() ->
+                  UserError.misuse(
+                      "%s is \"%s\", expected a duration or a past time, written like 15min, 7d, yesterday, 14:00 or 2026-03-01",
+                      name, text));
       return Math.min(Duration.between(span.first, now).toMillis(), AGE_MAX.toMillis());
     }
   }

@@ -20,8 +20,8 @@ import org.yaml.snakeyaml.representer.Representer;
 import org.yaml.snakeyaml.resolver.Resolver;
 
 /**
- * Reads a YAML file of keys and values. Duplicate keys are refused. The dialect is YAML 1.1, because
- * 1.2 would read numbers such as {@code 1_000} in users' files differently. Immutable.
+ * Reads a YAML file of keys and values. Duplicate keys are refused. The dialect is YAML 1.1,
+ * because 1.2 would read numbers such as {@code 1_000} in users' files differently. Immutable.
  */
 public final class YamlFile {
   /** A date stays text, and so does {@code 12:30}, which would be a number in base 60. */

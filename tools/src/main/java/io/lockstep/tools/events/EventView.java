@@ -1,7 +1,7 @@
 package io.lockstep.tools.events;
 
-import io.lockstep.tools.records.Json;
 import io.lockstep.tools.cli.output.Words;
+import io.lockstep.tools.records.Json;
 import io.lockstep.wire.message.EventRow;
 
 /**

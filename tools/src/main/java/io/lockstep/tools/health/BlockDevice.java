@@ -67,11 +67,10 @@ public record BlockDevice(@Nullable Path statistics) {
 
   Optional<Work> work() {
     return fields()
-        .map(
-            all ->
-                new Work(
-                    all[READS_FIELD] + all[WRITES_FIELD],
-                    (all[READ_SECTORS_FIELD] + all[WRITTEN_SECTORS_FIELD]) * SECTOR_BYTES));
+        .map(all ->
+            new Work(
+                all[READS_FIELD] + all[WRITES_FIELD],
+                (all[READ_SECTORS_FIELD] + all[WRITTEN_SECTORS_FIELD]) * SECTOR_BYTES));
   }
 
   private Optional<long[]> fields() {

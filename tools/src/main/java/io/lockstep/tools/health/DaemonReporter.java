@@ -67,17 +67,15 @@ public final class DaemonReporter implements Reporter {
     CompletableFuture<?>[] calls =
         Stream.concat(heard.stream(), configured.stream())
             .distinct()
-            .map(
-                master ->
-                    Calls.async(peers.peer(master), request, ANSWER_NS)
-                        .thenAccept(
-                            reply -> {
-                              if (Replies.isOk(reply)) {
-                                arrived.complete(true);
-                              } else if (Replies.code(reply) != ErrorCode.DISCONNECTED) {
-                                anyRuns.set(true);
-                              }
-                            }))
+            .map(master ->
+                Calls.async(peers.peer(master), request, ANSWER_NS)
+                    .thenAccept(reply -> {
+                      if (Replies.isOk(reply)) {
+                        arrived.complete(true);
+                      } else if (Replies.code(reply) != ErrorCode.DISCONNECTED) {
+                        anyRuns.set(true);
+                      }
+                    }))
             .toArray(CompletableFuture<?>[]::new);
     // If the whole cluster is being stopped, no next leader will come.
     boolean stops = down.getKind() == DownReason.Kind.STOPPED;

@@ -43,11 +43,10 @@ public final class FlushMeter {
   private BlockDevice.Work work() {
     return device
         .work()
-        .orElseGet(
-            () ->
-                new BlockDevice.Work(
-                    sum("reads", "writes", "healed_objects"),
-                    sum("read_bytes", "write_bytes", "healed_bytes")));
+        .orElseGet(() ->
+            new BlockDevice.Work(
+                sum("reads", "writes", "healed_objects"),
+                sum("read_bytes", "write_bytes", "healed_bytes")));
   }
 
   private long sum(String... names) {

@@ -70,9 +70,8 @@ public record LeadPassing(RequestHandler master) {
         voters.stream()
             .filter(
                 row -> row.getHealth().getProbesMsCount() >= PROBES && !row.getHealth().hasDown())
-            .filter(
-                row ->
-                    answers.stream().anyMatch(answer -> answer.getSelf().equals(row.getMaster())))
+            .filter(row ->
+                answers.stream().anyMatch(answer -> answer.getSelf().equals(row.getMaster())))
             .toList();
     int ownMs =
         measured.stream()

@@ -142,10 +142,9 @@ public final class MasterReporter implements Reporter {
     answers.keySet().retainAll(all);
     return CompletableFuture.allOf(
             all.stream()
-                .map(
-                    master ->
-                        Calls.async(peers.peer(master), request, ANSWER_NS)
-                            .thenAccept(reply -> onAnswer(master, reply.getListMasters())))
+                .map(master ->
+                    Calls.async(peers.peer(master), request, ANSWER_NS)
+                        .thenAccept(reply -> onAnswer(master, reply.getListMasters())))
                 .toArray(CompletableFuture<?>[]::new))
         .thenApply(answered -> true);
   }
@@ -174,19 +173,14 @@ public final class MasterReporter implements Reporter {
     long sound =
         answers.stream()
             .filter(answer -> !answer.getSelf().equals(name))
-            .filter(
-                answer ->
-                    has(
-                        answer,
-                        answer.getSelf(),
-                        row -> row.getVotes() && !row.getHealth().hasDown()))
+            .filter(answer ->
+                has(answer, answer.getSelf(), row -> row.getVotes() && !row.getHealth().hasDown()))
             .count();
     return answers.stream()
-        .anyMatch(
-            answer ->
-                has(answer, name, MasterRow::getLeads)
-                    && 2 * sound
-                        > answer.getMastersList().stream().filter(MasterRow::getVotes).count());
+        .anyMatch(answer ->
+            has(answer, name, MasterRow::getLeads)
+                && 2 * sound
+                    > answer.getMastersList().stream().filter(MasterRow::getVotes).count());
   }
 
   private static boolean has(ListMastersReply answer, String master, Predicate<MasterRow> test) {

@@ -59,11 +59,10 @@ public final class HttpPort implements AutoCloseable {
     Future<?> deadline = loop.schedule(() -> connection.close(), connectionS, TimeUnit.SECONDS);
     connection
         .closeFuture()
-        .addListener(
-            closed -> {
-              deadline.cancel(false);
-              oldestFirst.remove(connection);
-            });
+        .addListener(closed -> {
+          deadline.cancel(false);
+          oldestFirst.remove(connection);
+        });
   }
 
   /** Any thread. */

@@ -1,7 +1,5 @@
 package io.lockstep.tools.kubernetes;
 
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ObjectNode;
 import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -12,6 +10,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Holds back drains. A drain ignores the pods of DaemonSets, so each storage node gets an idle

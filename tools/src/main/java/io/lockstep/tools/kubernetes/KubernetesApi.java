@@ -1,10 +1,7 @@
 package io.lockstep.tools.kubernetes;
 
-import tools.jackson.core.JacksonException;
-import tools.jackson.databind.JsonNode;
-import io.lockstep.tools.records.Json;
-import tools.jackson.databind.node.MissingNode;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.records.Json;
 import io.lockstep.wire.HostPort;
 import java.io.IOException;
 import java.io.InputStream;
@@ -29,6 +26,9 @@ import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /** Calls the API server with the service account of this pod. Immutable. */
 public final class KubernetesApi {

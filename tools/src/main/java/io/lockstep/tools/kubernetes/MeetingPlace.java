@@ -1,14 +1,12 @@
 package io.lockstep.tools.kubernetes;
 
-import io.lockstep.tools.records.Json;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ObjectNode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.TokenText;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
+import io.lockstep.tools.records.Json;
 import io.lockstep.wire.message.CreateToken;
 import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.JoinToken;
@@ -25,6 +23,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The Secrets through which nodes and the driver find the cluster. Helm owns neither, so both stay

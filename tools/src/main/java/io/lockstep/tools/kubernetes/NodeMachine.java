@@ -104,13 +104,12 @@ public final class NodeMachine {
       keepRunning();
       return;
     }
-    chores.attempt(
-        () ->
-            meeting.publish(
-                connection.get(),
-                machine,
-                leader.getMastersList(),
-                leader.getSelf().equals(self.name())));
+    chores.attempt(() ->
+        meeting.publish(
+            connection.get(),
+            machine,
+            leader.getMastersList(),
+            leader.getSelf().equals(self.name())));
     if (leader.getMastersList().stream().noneMatch(row -> row.getMaster().equals(self.name()))) {
       chores.attempt(() -> followSteward(self));
     } else {

@@ -1,8 +1,6 @@
 package io.lockstep.tools.kubernetes;
 
 import io.lockstep.tools.records.Json;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.MissingNode;
 import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.util.List;
@@ -12,6 +10,8 @@ import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.function.Function;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * The objects of the storage nodes, as Kubernetes had them at one moment. Immutable.

@@ -1,6 +1,5 @@
 package io.lockstep.tools.kubernetes;
 
-import tools.jackson.databind.JsonNode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
@@ -30,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Upgrades the machines' pods, lets drains pass, and replaces lost machines. Each storage node runs

@@ -41,7 +41,8 @@ if ((EUID == 0)) && timeout -s KILL 10 findmnt --fstab -t lockstep,fuse.lockstep
         [[ $(systemctl show -P SourcePath "$2") != /etc/fstab ]] || exec systemctl start "$2"
         exec mount "$2"
       fi
-exec "$0" mount --dir "$1" --wait 60s\s""";
+exec "$0" mount --dir "$1" --wait 60s\s\
+""";
 
   /** The flags that a remount can change, each with its default first. */
   private static final List<List<String>> FLAGS =

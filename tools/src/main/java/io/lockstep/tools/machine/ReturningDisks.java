@@ -170,11 +170,10 @@ record ReturningDisks(Map<Path, StoredDaemon> daemons) {
           || (hadMaster && !deadMasters.contains(machine))) {
         continue;
       }
-      rest.forEach(
-          row ->
-              lines.add(
-                  "%s is still away; if its disk is whole, mount it at DIR, then: lockstep storage add DIR"
-                      .formatted(row.getName())));
+      rest.forEach(row ->
+          lines.add(
+              "%s is still away; if its disk is whole, mount it at DIR, then: lockstep storage add DIR"
+                  .formatted(row.getName())));
       String name = Shell.quote(machine);
       lines.add(
           hadMaster

@@ -78,10 +78,8 @@ final class FileWatch {
     FileReport.Builder copy = FileReport.newBuilder().setSpanNs(sent.getSpanNs());
     sent.getFilesList().stream()
         .limit(FileCounts.REPORTED_MAX)
-        .forEach(
-            file ->
-                copy.addFiles(
-                    file.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance())));
+        .forEach(file ->
+            copy.addFiles(file.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance())));
     return copy.build();
   }
 

@@ -59,19 +59,18 @@ public final class MountActivity implements RequestHandler {
     if (!request.getRenewSession().hasActivity()) {
       return responder;
     }
-    return responder.through(
-        (reply, payload) -> {
-          if (Replies.isOk(reply)) {
-            keep(request.getSession(), request.getRenewSession().getActivity());
-            if (files.onRenewal(request.getSession(), ownFiles(request), clock.nowNs())) {
-              Reply.Builder wanting = reply.toBuilder();
-              wanting.getRenewSessionBuilder().setWantsFiles(true);
-              responder.reply(wanting.build(), payload);
-              return;
-            }
-          }
-          responder.reply(reply, payload);
-        });
+    return responder.through((reply, payload) -> {
+      if (Replies.isOk(reply)) {
+        keep(request.getSession(), request.getRenewSession().getActivity());
+        if (files.onRenewal(request.getSession(), ownFiles(request), clock.nowNs())) {
+          Reply.Builder wanting = reply.toBuilder();
+          wanting.getRenewSessionBuilder().setWantsFiles(true);
+          responder.reply(wanting.build(), payload);
+          return;
+        }
+      }
+      responder.reply(reply, payload);
+    });
   }
 
   /** A mount gives the files of snapshots negative numbers, which name nothing on the master. */
@@ -118,15 +117,12 @@ public final class MountActivity implements RequestHandler {
   private static List<LostFile> bounded(List<LostFile> sent) {
     return sent.stream()
         .limit(Limits.LOST_FILES_NAMED_MAX)
-        .map(
-            file ->
-                LostFile.newBuilder()
-                    .setInode(file.getInode())
-                    .setPath(
-                        file.getPath().size() > LOST_PATH_BYTES_MAX
-                            ? ByteString.EMPTY
-                            : file.getPath())
-                    .build())
+        .map(file ->
+            LostFile.newBuilder()
+                .setInode(file.getInode())
+                .setPath(
+                    file.getPath().size() > LOST_PATH_BYTES_MAX ? ByteString.EMPTY : file.getPath())
+                .build())
         .toList();
   }
 

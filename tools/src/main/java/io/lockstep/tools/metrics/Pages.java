@@ -1,7 +1,5 @@
 package io.lockstep.tools.metrics;
 
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.JsonNodeFactory;
 import com.google.protobuf.ByteString;
 import io.lockstep.fs.vfs.SlowOperations;
 import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
@@ -21,6 +19,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /**
  * Makes {@code /metrics} and {@code /health} from the latest sample. Only ticks take samples, and

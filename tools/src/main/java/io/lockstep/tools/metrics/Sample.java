@@ -54,11 +54,10 @@ public final class Sample {
   }
 
   void putOperations(Labels labels, Map<String, Totals> byKind) {
-    byKind.forEach(
-        (kind, totals) -> {
-          operations.put(labels.add("kind", kind), totals);
-          put(Metric.OPERATION_ERRORS, labels.add("kind", kind), totals.failed());
-        });
+    byKind.forEach((kind, totals) -> {
+      operations.put(labels.add("kind", kind), totals);
+      put(Metric.OPERATION_ERRORS, labels.add("kind", kind), totals.failed());
+    });
   }
 
   void putBytes(Labels labels, Map<String, Totals> byKind) {
@@ -88,18 +87,15 @@ public final class Sample {
 
   private static GaugeSnapshot.Builder gauge(Map<Labels, Double> points) {
     GaugeSnapshot.Builder gauge = GaugeSnapshot.builder();
-    points.forEach(
-        (labels, value) ->
-            gauge.dataPoint(GaugeDataPointSnapshot.builder().labels(labels).value(value).build()));
+    points.forEach((labels, value) ->
+        gauge.dataPoint(GaugeDataPointSnapshot.builder().labels(labels).value(value).build()));
     return gauge;
   }
 
   private static CounterSnapshot.Builder counter(Map<Labels, Double> points) {
     CounterSnapshot.Builder counter = CounterSnapshot.builder();
-    points.forEach(
-        (labels, value) ->
-            counter.dataPoint(
-                CounterDataPointSnapshot.builder().labels(labels).value(value).build()));
+    points.forEach((labels, value) ->
+        counter.dataPoint(CounterDataPointSnapshot.builder().labels(labels).value(value).build()));
     return counter;
   }
 
@@ -107,14 +103,13 @@ public final class Sample {
     List<Double> bounds =
         IntStream.range(0, Totals.BUCKETS).mapToObj(i -> Totals.boundNs(i) / NS_PER_S).toList();
     HistogramSnapshot.Builder histogram = HistogramSnapshot.builder();
-    operations.forEach(
-        (labels, totals) ->
-            histogram.dataPoint(
-                HistogramDataPointSnapshot.builder()
-                    .labels(labels)
-                    .classicHistogramBuckets(ClassicHistogramBuckets.of(bounds, totals.buckets()))
-                    .sum(totals.totalNs() / NS_PER_S)
-                    .build()));
+    operations.forEach((labels, totals) ->
+        histogram.dataPoint(
+            HistogramDataPointSnapshot.builder()
+                .labels(labels)
+                .classicHistogramBuckets(ClassicHistogramBuckets.of(bounds, totals.buckets()))
+                .sum(totals.totalNs() / NS_PER_S)
+                .build()));
     return histogram;
   }
 }

@@ -24,11 +24,10 @@ final class Endings {
     SelfCheck check = new SelfCheck(data, readyFile);
     Thread.setDefaultUncaughtExceptionHandler(Fatal.INSTANCE::onUncaught);
     Fatal.INSTANCE.setReadyFile(readyFile);
-    Fatal.INSTANCE.beforeHalt(
-        line -> {
-          check.onFailure(line);
-          check.sayFarewell();
-        });
+    Fatal.INSTANCE.beforeHalt(line -> {
+      check.onFailure(line);
+      check.sayFarewell();
+    });
     return check;
   }
 

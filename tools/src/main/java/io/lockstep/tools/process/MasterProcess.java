@@ -117,11 +117,10 @@ public final class MasterProcess {
     Credentials secret = SecretFile.read(settings.secretFile());
     Listener.Place place = new Listener.Place(settings.host(), settings.address(), settings.port());
     place.check(secret);
-    room.awaitRoom(
-        why -> {
-          recovery.check().onWaiting(DownReason.Kind.DISK_FULL, why);
-          System.err.println("lockstep: " + why);
-        });
+    room.awaitRoom(why -> {
+      recovery.check().onWaiting(DownReason.Kind.DISK_FULL, why);
+      System.err.println("lockstep: " + why);
+    });
     recovery.check().onWaitOver();
     ProcessLog.toFile(settings.logFile());
     RocksKvStore.useCacheBytes(settings.dbCacheBytes());

@@ -104,19 +104,17 @@ final class MountAdmin implements RequestHandler, AutoCloseable {
   }
 
   private void dumpLocks(Responder responder) {
-    files.dump(
-        dump ->
-            client
-                .locks()
-                .counters(
-                    counters ->
-                        responder.reply(
-                            Reply.newBuilder()
-                                .setDumpLocks(
-                                    dump.setSession(session.getAsLong())
-                                        .putAllCounters(counters)
-                                        .putAllCounters(vfs.counters()))
-                                .build())));
+    files.dump(dump ->
+        client
+            .locks()
+            .counters(counters ->
+                responder.reply(
+                    Reply.newBuilder()
+                        .setDumpLocks(
+                            dump.setSession(session.getAsLong())
+                                .putAllCounters(counters)
+                                .putAllCounters(vfs.counters()))
+                        .build())));
   }
 
   @Override

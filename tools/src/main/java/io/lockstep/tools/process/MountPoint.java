@@ -38,10 +38,9 @@ public final class MountPoint {
 
   private static Optional<Path> fusermount() {
     return Stream.of("fusermount3", "fusermount")
-        .flatMap(
-            name ->
-                Stream.of(System.getenv().getOrDefault("PATH", "/bin:/usr/bin").split(":"))
-                    .map(directory -> Path.of(directory, name)))
+        .flatMap(name ->
+            Stream.of(System.getenv().getOrDefault("PATH", "/bin:/usr/bin").split(":"))
+                .map(directory -> Path.of(directory, name)))
         .filter(Files::isExecutable)
         .findFirst();
   }

@@ -231,12 +231,11 @@ public final class MountProcess {
     Ready.write(ready, record);
     ready.write(readyFile(inherited == null));
     if (handover != null) {
-      handover.replaceKeepers(
-          () -> {
-            ReadyFile kept = ready.keptBy(keeper());
-            kept.write(record);
-            kept.write(readyFile(false));
-          });
+      handover.replaceKeepers(() -> {
+        ReadyFile kept = ready.keptBy(keeper());
+        kept.write(record);
+        kept.write(readyFile(false));
+      });
     }
     endWithMount(lifetime);
   }

@@ -30,10 +30,9 @@ final class RequestTimeouts {
     return set.stream()
         .map(name -> seconds(settings.resolve(name)))
         .min(Long::compare)
-        .map(
-            shortest ->
-                "the kernel aborts a mount if one call waits %d s, as it may in an outage: run sysctl %s as root, and mount again"
-                    .formatted(shortest, cure));
+        .map(shortest ->
+            "the kernel aborts a mount if one call waits %d s, as it may in an outage: run sysctl %s as root, and mount again"
+                .formatted(shortest, cure));
   }
 
   /** 0 = no timeout, as in a kernel that lacks the setting. */

@@ -83,12 +83,11 @@ record DirectoryOwners(long master, Map<String, Long> storages) {
   /** The storage daemons with data of another cluster, in words; empty if there are none. */
   private String foreign() {
     List<String> words = new ArrayList<>();
-    storages.forEach(
-        (role, cluster) -> {
-          if (cluster != master) {
-            words.add(String.format(Locale.ROOT, "%s holds data of cluster %016x", role, cluster));
-          }
-        });
+    storages.forEach((role, cluster) -> {
+      if (cluster != master) {
+        words.add(String.format(Locale.ROOT, "%s holds data of cluster %016x", role, cluster));
+      }
+    });
     return String.join(", ", words);
   }
 

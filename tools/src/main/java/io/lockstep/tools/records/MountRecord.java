@@ -126,11 +126,10 @@ public final class MountRecord {
     List<ReadyFile> found = new ArrayList<>();
     for (Path file : files(state)) {
       ReadyFile.read(file)
-          .filter(
-              mount ->
-                  mount.connection() == 0
-                      ? row.directory().equals(mount.address())
-                      : mount.connection() == row.device())
+          .filter(mount ->
+              mount.connection() == 0
+                  ? row.directory().equals(mount.address())
+                  : mount.connection() == row.device())
           .ifPresent(found::add);
     }
     return found;

@@ -1,15 +1,15 @@
 package io.lockstep.tools.records;
 
-import tools.jackson.core.json.JsonFactory;
+import java.io.StringWriter;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.core.ObjectReadContext;
 import tools.jackson.core.ObjectWriteContext;
-import java.io.StringWriter;
-import java.util.HashMap;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Reads and writes a small JSON object without Jackson's data binding, whose setup would be a large
@@ -55,8 +55,7 @@ final class PlainJson {
     return text.toString();
   }
 
-  static <T> void writeObject(JsonGenerator out, String name, @Nullable T value, Fields<T> fields)
-      {
+  static <T> void writeObject(JsonGenerator out, String name, @Nullable T value, Fields<T> fields) {
     if (value == null) {
       out.writeNullProperty(name);
       return;

@@ -1,8 +1,6 @@
 package io.lockstep.tools.records;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
-import tools.jackson.core.JsonGenerator;
-import tools.jackson.core.JacksonException;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Shell;
 import io.lockstep.fs.kernel.PidNamespace;
@@ -13,6 +11,8 @@ import java.nio.file.StandardCopyOption;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
 
 /**
  * The file that a process writes when it is ready, with its identity and address. It is written

@@ -1,7 +1,5 @@
 package io.lockstep.tools.records;
 
-import tools.jackson.core.JsonGenerator;
-import tools.jackson.core.JacksonException;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.fs.fuse.MountTable;
 import java.io.IOException;
@@ -16,6 +14,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
 
 /**
  * A mount that {@code cluster stop} has ended. Each has a file in {@code ~/.lockstep/stopped},

@@ -238,12 +238,11 @@ public final class Stress {
       stamp.write(buffer);
       BlockHistory history = histories.get(block);
       BlockHistory.Write write = history.beginWrite(stamp);
-      file.use(
-          channel -> {
-            while (buffer.hasRemaining()) {
-              channel.write(buffer, (long) block * BlockStamp.BLOCK_BYTES + buffer.position());
-            }
-          });
+      file.use(channel -> {
+        while (buffer.hasRemaining()) {
+          channel.write(buffer, (long) block * BlockStamp.BLOCK_BYTES + buffer.position());
+        }
+      });
       history.endWrite(write);
     }
   }

@@ -56,11 +56,8 @@ public record Evacuation(
     SafetyMargin cluster = fleet.cluster();
     long staying =
         cluster.machines().stream()
-            .filter(
-                each ->
-                    cluster.isAlive(each)
-                        && !fleet.isCordoned(each)
-                        && !fleet.lost().contains(each))
+            .filter(each ->
+                cluster.isAlive(each) && !fleet.isCordoned(each) && !fleet.lost().contains(each))
             .count();
     // Some tools drain a whole pool before they delete any of its nodes.
     boolean poolLeaves =

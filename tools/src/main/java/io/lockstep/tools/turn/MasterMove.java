@@ -73,9 +73,8 @@ public record MasterMove(String from, String to) {
     List<String> masters = fleet.cluster().masters();
     return masters.stream()
         .filter(each -> masters.size() > 2 && fleet.cluster().leads(each))
-        .filter(
-            each ->
-                each.equals(removed) || fleet.nodeOf(each).filter(PoolNode::takesMaster).isEmpty())
+        .filter(each ->
+            each.equals(removed) || fleet.nodeOf(each).filter(PoolNode::takesMaster).isEmpty())
         .findFirst();
   }
 
@@ -83,9 +82,8 @@ public record MasterMove(String from, String to) {
     boolean calm =
         fleet.fault().isEmpty()
             && fleet.nodes().stream()
-                .allMatch(
-                    node ->
-                        node.pod() == PoolNode.Pod.READY && !node.outdated() && !node.cordoned());
+                .allMatch(node ->
+                    node.pod() == PoolNode.Pod.READY && !node.outdated() && !node.cordoned());
     if (!calm) {
       return NONE;
     }
@@ -112,11 +110,10 @@ public record MasterMove(String from, String to) {
   /** A reinstalled node gets its own master back. */
   private static Optional<MasterMove> best(Fleet fleet, Set<String> emptied, String from) {
     return fleet.known().stream()
-        .filter(
-            each ->
-                canTake(fleet, each)
-                    && !emptied.contains(each)
-                    && !fleet.cluster().masters().contains(each))
+        .filter(each ->
+            canTake(fleet, each)
+                && !emptied.contains(each)
+                && !fleet.cluster().masters().contains(each))
         .min(
             Comparator.comparing((String each) -> !fleet.nodeOf(each).equals(fleet.nodeOf(from)))
                 .thenComparing(fleet::isCordoned)

@@ -166,12 +166,11 @@ public final class SafetyMargin {
   public boolean staysWritable(ByteString daemon, Set<ByteString> stopped) {
     return sets.stream()
         .filter(set -> set.wholeByDaemon.containsKey(daemon))
-        .allMatch(
-            set ->
-                set.wholeByDaemon.entrySet().stream()
-                        .filter(copy -> copy.getValue() && !stopped.contains(copy.getKey()))
-                        .count()
-                    >= Math.max(1, set.volume.getMinReplicas()));
+        .allMatch(set ->
+            set.wholeByDaemon.entrySet().stream()
+                    .filter(copy -> copy.getValue() && !stopped.contains(copy.getKey()))
+                    .count()
+                >= Math.max(1, set.volume.getMinReplicas()));
   }
 
   private static long countBeside(List<String> all, Set<String> machines) {

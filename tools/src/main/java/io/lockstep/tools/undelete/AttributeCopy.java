@@ -75,16 +75,15 @@ final class AttributeCopy {
         HeldFile.ownUser() == 0
             ? "the filesystem refuses that"
             : "that needs root, or the filesystem refuses it";
-    losses.forEach(
-        (what, loss) ->
-            lines.add(
-                "could not restore the "
-                    + what
-                    + " of "
-                    + loss.first()
-                    + (loss.files() == 1 ? "" : " and " + (loss.files() - 1) + " more")
-                    + ": "
-                    + why));
+    losses.forEach((what, loss) ->
+        lines.add(
+            "could not restore the "
+                + what
+                + " of "
+                + loss.first()
+                + (loss.files() == 1 ? "" : " and " + (loss.files() - 1) + " more")
+                + ": "
+                + why));
     return lines;
   }
 }

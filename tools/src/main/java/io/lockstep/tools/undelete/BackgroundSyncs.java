@@ -20,16 +20,15 @@ final class BackgroundSyncs implements AutoCloseable {
   /** Takes over the file. Reports the failure of an earlier sync. */
   void syncAndClose(HeldFile file) throws FailedCall {
     room.acquireUninterruptibly();
-    threads.execute(
-        () -> {
-          try (file) {
-            file.sync();
-          } catch (FailedCall e) {
-            failure = e;
-          } finally {
-            room.release();
-          }
-        });
+    threads.execute(() -> {
+      try (file) {
+        file.sync();
+      } catch (FailedCall e) {
+        failure = e;
+      } finally {
+        room.release();
+      }
+    });
     maybeFail();
   }
 

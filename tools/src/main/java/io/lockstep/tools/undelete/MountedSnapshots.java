@@ -125,10 +125,9 @@ record MountedSnapshots(RawPath root) {
     List<Dated> all = new ArrayList<>();
     try (HeldFile top = open()) {
       // A schedule may delete a snapshot at any moment.
-      top.list(
-          name ->
-              FailedCall.succeeds(
-                  () -> all.add(0, dated(top, name)), ErrorCodes.ENOENT(), ErrorCodes.ESTALE()));
+      top.list(name ->
+          FailedCall.succeeds(
+              () -> all.add(0, dated(top, name)), ErrorCodes.ENOENT(), ErrorCodes.ESTALE()));
     } catch (FailedCall e) {
       e.expect(
           ErrorCodes.EOPNOTSUPP(), ErrorCodes.ENOENT(), ErrorCodes.ENOTDIR(), ErrorCodes.ENODATA());

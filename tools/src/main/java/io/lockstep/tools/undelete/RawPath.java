@@ -57,11 +57,10 @@ record RawPath(List<String> names) {
     }
     return bytes
         .chars()
-        .mapToObj(
-            c ->
-                c < ' ' || c > '~' || c == '\'' || c == '\\'
-                    ? "\\x%02x".formatted(c)
-                    : Character.toString(c))
+        .mapToObj(c ->
+            c < ' ' || c > '~' || c == '\'' || c == '\\'
+                ? "\\x%02x".formatted(c)
+                : Character.toString(c))
         .collect(Collectors.joining("", "$'", "'"));
   }
 }

@@ -8,10 +8,9 @@ import io.lockstep.wire.message.LogEntry;
  */
 public final class ReplayedDigest {
   private final StateDigest digest =
-      new StateDigest(
-          cause -> {
-            throw new AssertionError(cause);
-          });
+      new StateDigest(cause -> {
+        throw new AssertionError(cause);
+      });
 
   public void onApplied(KvStore.Batch state, LogEntry entry, long term, long index) {
     LastEntry.put(state, term, index);

@@ -65,13 +65,13 @@ class BackupInputTest {
         Files.writeString(
             directory.resolve("keys"),
             """
-        [default]
-        aws_access_key_id = half
-        # aws_secret_access_key = old
-        [work]
-        aws_access_key_id = id
-        aws_secret_access_key = "the key" # since May
-        """);
+            [default]
+            aws_access_key_id = half
+            # aws_secret_access_key = old
+            [work]
+            aws_access_key_id = id
+            aws_secret_access_key = "the key" # since May
+            """);
     String location = "s3:http://127.0.0.1:1/bucket";
     // No restic is on this path.
     Target half =

@@ -23,16 +23,16 @@ class ResticTest {
         Files.writeString(
             top.resolve("restic"),
             """
-        #!/bin/sh
-        cd "$RESTIC_REPOSITORY"
-        lock() { echo '{"time":"'$(date +%FT%T.%NZ)'","hostname":"'$(uname -n)'","uid":'$(id -u)',"pid":'$1'}' >locks/$LOCK; }
-        case $1 in
-          version) exec echo restic 0.14.0 ;;
-          list) exec ls locks ;;
-          cat) exec cat locks/$3 ;;
-          unlock) exec rm locks/$LOCK ;;
-        esac
-        """
+            #!/bin/sh
+            cd "$RESTIC_REPOSITORY"
+            lock() { echo '{"time":"'$(date +%FT%T.%NZ)'","hostname":"'$(uname -n)'","uid":'$(id -u)',"pid":'$1'}' >locks/$LOCK; }
+            case $1 in
+              version) exec echo restic 0.14.0 ;;
+              list) exec ls locks ;;
+              cat) exec cat locks/$3 ;;
+              unlock) exec rm locks/$LOCK ;;
+            esac
+            """
                 + text);
     assertThat(script.toFile().setExecutable(true)).isTrue();
     Map<String, String> variables =

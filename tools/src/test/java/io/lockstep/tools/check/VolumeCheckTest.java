@@ -165,12 +165,11 @@ class VolumeCheckTest {
     Arrays.fill(disks.get(2).get(12L), Limits.BLOCK_BYTES, 3 * Limits.BLOCK_BYTES, (byte) 0);
     assertThat(check().differences())
         .singleElement()
-        .satisfies(
-            d -> {
-              assertThat(d.member()).isEqualTo(3);
-              assertThat(d.offset()).isEqualTo(Limits.BLOCK_BYTES);
-              assertThat(d.length()).isEqualTo(2 * Limits.BLOCK_BYTES);
-            });
+        .satisfies(d -> {
+          assertThat(d.member()).isEqualTo(3);
+          assertThat(d.offset()).isEqualTo(Limits.BLOCK_BYTES);
+          assertThat(d.length()).isEqualTo(2 * Limits.BLOCK_BYTES);
+        });
   }
 
   @Test
@@ -178,12 +177,11 @@ class VolumeCheckTest {
     disks.get(0).put(11L, Arrays.copyOf(disks.get(0).get(11L), 4096));
     assertThat(check().differences())
         .singleElement()
-        .satisfies(
-            d -> {
-              assertThat(d.member()).isEqualTo(1);
-              assertThat(d.offset()).isEqualTo(4096);
-              assertThat(d.what()).contains("size is 4096, expected " + BIG);
-            });
+        .satisfies(d -> {
+          assertThat(d.member()).isEqualTo(1);
+          assertThat(d.offset()).isEqualTo(4096);
+          assertThat(d.what()).contains("size is 4096, expected " + BIG);
+        });
   }
 
   @Test
@@ -378,12 +376,11 @@ class VolumeCheckTest {
         // Each answer has two entries at most, so that the check has to use the cursor.
         namespace.tailMap(request.getListSetInodes().getCursor(), false).values().stream()
             .limit(2)
-            .forEach(
-                a ->
-                    page.addRows(
-                        ListSetInodesReply.Row.newBuilder()
-                            .setAttributes(a)
-                            .setPath(ByteString.copyFromUtf8("/file" + a.getInode()))));
+            .forEach(a ->
+                page.addRows(
+                    ListSetInodesReply.Row.newBuilder()
+                        .setAttributes(a)
+                        .setPath(ByteString.copyFromUtf8("/file" + a.getInode()))));
         yield Reply.newBuilder().setListSetInodes(page.setEnd(page.getRowsCount() < 2)).build();
       }
       case LIST_VOLUMES ->

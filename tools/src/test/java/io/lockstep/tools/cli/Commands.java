@@ -30,15 +30,14 @@ public final class Commands {
   private static void collect(CommandLine command, List<String> words, List<List<String>> found) {
     command
         .getSubcommands()
-        .forEach(
-            (name, below) -> {
-              List<String> longer = new ArrayList<>(words);
-              longer.add(name);
-              if (!name.equals("help")) {
-                found.add(longer);
-                collect(below, longer, found);
-              }
-            });
+        .forEach((name, below) -> {
+          List<String> longer = new ArrayList<>(words);
+          longer.add(name);
+          if (!name.equals("help")) {
+            found.add(longer);
+            collect(below, longer, found);
+          }
+        });
   }
 
   private static boolean isGroup(List<String> words) {

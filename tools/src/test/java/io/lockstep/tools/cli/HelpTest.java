@@ -67,9 +67,8 @@ class HelpTest {
     assertThat(listedUnder("Mount options", printed("mount", "--help")))
         .contains("handover")
         .map(option -> option.replace("TIME", "1min").replace("[HOST:]PORT", "9400"))
-        .allSatisfy(
-            option ->
-                assertThatCode(() -> MountFlags.parse(Path.of("/m"), List.of(option)))
-                    .doesNotThrowAnyException());
+        .allSatisfy(option ->
+            assertThatCode(() -> MountFlags.parse(Path.of("/m"), List.of(option)))
+                .doesNotThrowAnyException());
   }
 }

@@ -28,7 +28,8 @@ class ReleasedCommandsTest {
       atime sync dirsync defaults auto noauto nouser nofail _netdev async relatime nostrictatime
       nolazytime silent loud user users owner group strictatime sloppy symfollow
       diratime nodiratime iversion noiversion x-systemd.automount comment=any exclusive
-      bg fg hard soft timeout=30s intr nointr""";
+      bg fg hard soft timeout=30s intr nointr\
+      """;
   private static final String SIMULATE_OPTIONS =
       "--seeds 1 --seed 1 --operations 1 --minutes 1 --faults CUT --all --snapshots --trees"
           + " --scans --images --moves --sets --keep-going --trace --bursts --hunt 1min --replay 1 --help";
@@ -69,10 +70,9 @@ class ReleasedCommandsTest {
   @Test
   void mountTakesItsOptions() {
     assertThat(MOUNT_OPTIONS.split("\\s"))
-        .allSatisfy(
-            option ->
-                assertThatCode(() -> MountFlags.parse(Path.of("/m"), List.of(option)))
-                    .doesNotThrowAnyException());
+        .allSatisfy(option ->
+            assertThatCode(() -> MountFlags.parse(Path.of("/m"), List.of(option)))
+                .doesNotThrowAnyException());
   }
 
   @Test

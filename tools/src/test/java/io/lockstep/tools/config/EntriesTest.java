@@ -96,7 +96,16 @@ class EntriesTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"data: [", "data: a\ndata: b", "- a\n- b", "just words", "a: b: c", "\t- x", "data: &a [[*a]]", "port: !!int x"})
+      strings = {
+        "data: [",
+        "data: a\ndata: b",
+        "- a\n- b",
+        "just words",
+        "a: b: c",
+        "\t- x",
+        "data: &a [[*a]]",
+        "port: !!int x"
+      })
   void malformedYamlIsOneLineOfMisuse(String yaml) {
     assertThatThrownBy(() -> read(yaml))
         .isInstanceOfSatisfying(UserError.class, e -> assertThat(e.exitCode()).isEqualTo(2))
@@ -130,11 +139,20 @@ class EntriesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1_000, 1000", "010, 8", "08, 08", "0x10, 16", "12:30, 12:30", "2027-01-31, 2027-01-31", "~, none"})
+  @CsvSource({
+    "1_000, 1000",
+    "010, 8",
+    "08, 08",
+    "0x10, 16",
+    "12:30, 12:30",
+    "2027-01-31, 2027-01-31",
+    "~, none"
+  })
   void plainValueMeansWhatItDidInEachRelease(String typed, String meant) throws Exception {
     Path file = Files.writeString(directory.resolve("plain.yaml"), "name: " + typed);
 
-    assertThat(YamlFile.read(file).text("name", "none", Pattern.compile(".*"), "")).isEqualTo(meant);
+    assertThat(YamlFile.read(file).text("name", "none", Pattern.compile(".*"), ""))
+        .isEqualTo(meant);
   }
 
   @Test

@@ -3,7 +3,6 @@ package io.lockstep.tools.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.tools.records.Json;
-import tools.jackson.databind.JsonNode;
 import io.lockstep.tools.turn.PoolNode;
 import java.io.IOException;
 import java.util.Map;
@@ -11,6 +10,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import tools.jackson.databind.JsonNode;
 
 class NodeObjectsTest {
   private static JsonNode json(String text) throws IOException {
@@ -24,10 +24,10 @@ class NodeObjectsTest {
     JsonNode history =
         json(
             """
-        [{revision: 3, metadata: {ownerReferences: [{uid: u}], labels: {controller-revision-hash: back}}},
-         {revision: 2, metadata: {ownerReferences: [{uid: u}], labels: {controller-revision-hash: bad}}},
-         {revision: 9, metadata: {ownerReferences: [{uid: x}], labels: {controller-revision-hash: foreign}}}]
-        """);
+            [{revision: 3, metadata: {ownerReferences: [{uid: u}], labels: {controller-revision-hash: back}}},
+             {revision: 2, metadata: {ownerReferences: [{uid: u}], labels: {controller-revision-hash: bad}}},
+             {revision: 9, metadata: {ownerReferences: [{uid: x}], labels: {controller-revision-hash: foreign}}}]
+            """);
     assertThat(NodeObjects.revision(json(set), history)).isEqualTo("back");
     assertThat(NodeObjects.revision(json(set.replace("generation: 3", "generation: 4")), history))
         .isEmpty();

@@ -132,14 +132,11 @@ class DiskOwnersTest {
     ClusterStatusReply empty = status(row(FIRST)).toBuilder().addVolumes(volume).build();
 
     dissolution.check(empty, List.of());
-    assertThatThrownBy(
-            () ->
-                dissolution.check(empty, List.of(MasterRow.newBuilder().setMaster("ash").build())))
+    assertThatThrownBy(() ->
+            dissolution.check(empty, List.of(MasterRow.newBuilder().setMaster("ash").build())))
         .hasMessageContaining("other machines (ash)");
-    assertThatThrownBy(
-            () ->
-                dissolution.check(
-                    empty.toBuilder().addVolumes(volume.setInodes(1)).build(), List.of()))
+    assertThatThrownBy(() ->
+            dissolution.check(empty.toBuilder().addVolumes(volume.setInodes(1)).build(), List.of()))
         .hasMessageContaining("volume v has files");
   }
 

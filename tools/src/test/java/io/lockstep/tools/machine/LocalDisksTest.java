@@ -94,10 +94,8 @@ class LocalDisksTest {
             "old data",
             disk("a\nb"),
             "line break")
-        .forEach(
-            (bad, why) ->
-                assertThatThrownBy(() -> disks.begin(List.of(good, bad)))
-                    .hasMessageContaining(why));
+        .forEach((bad, why) ->
+            assertThatThrownBy(() -> disks.begin(List.of(good, bad))).hasMessageContaining(why));
     assertThat(good).isEmptyDirectory();
     assertThat(directory.top()).isEmptyDirectory();
   }

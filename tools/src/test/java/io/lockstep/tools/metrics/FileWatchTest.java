@@ -46,10 +46,8 @@ class FileWatchTest {
     watch.ask(0);
     grants
         .chars()
-        .forEach(
-            c ->
-                watch.onGranted(
-                    new FileRanking.Grant(7, Character.toLowerCase(c), c < 'a', SECOND)));
+        .forEach(c ->
+            watch.onGranted(new FileRanking.Grant(7, Character.toLowerCase(c), c < 'a', SECOND)));
     assertThat(
             watch.ask(4 * SECOND).getChangingHandsList().stream()
                 .mapToDouble(BusyFile::getTurns)

@@ -22,11 +22,10 @@ class PagesTest {
 
   @BeforeEach
   void watch() {
-    pages.watch(
-        () -> {
-          asked.add(new CompletableFuture<>());
-          return asked.get(asked.size() - 1);
-        });
+    pages.watch(() -> {
+      asked.add(new CompletableFuture<>());
+      return asked.get(asked.size() - 1);
+    });
     tick(0);
   }
 

@@ -63,10 +63,9 @@ class ProcessLogTest {
     context.getLogger("a.Disk").warn("slow\n<0>");
     context.getLogger("a.Disk").error("gone");
 
-    Await.untilAsserted(
-        () ->
-            assertThat(stderr.toString(StandardCharsets.UTF_8))
-                .isEqualTo("<4>Disk slow?<0>\n<3>Disk gone\n"));
+    Await.untilAsserted(() ->
+        assertThat(stderr.toString(StandardCharsets.UTF_8))
+            .isEqualTo("<4>Disk slow?<0>\n<3>Disk gone\n"));
     journal.stop();
   }
 

@@ -16,7 +16,8 @@ class UnsafeAccessTest {
   @Test
   @Timeout(600)
   void masterRefusesToStartInOneSentence(@TempDir Path top) throws Exception {
-    List<String> command = ChildJvm.command(Main.class, "--sun-misc-unsafe-memory-access=deny", "-Xshare:off");
+    List<String> command =
+        ChildJvm.command(Main.class, "--sun-misc-unsafe-memory-access=deny", "-Xshare:off");
     command.addAll(
         List.of("master", "--data=" + top.resolve("data"), "--secret-file=" + top.resolve("none")));
     Process master = new ProcessBuilder(command).redirectErrorStream(true).start();

@@ -2,10 +2,10 @@ package io.lockstep.tools.records;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import tools.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.ObjectMapper;
 
 class ReadyJsonTest {
   private static final ProcessIdentity PROCESS = new ProcessIdentity(7, 8, "b");

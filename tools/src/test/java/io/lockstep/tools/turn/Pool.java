@@ -76,11 +76,10 @@ final class Pool {
 
   SafetyMargin cluster() {
     SetConfigMessage.Builder set = SetConfigMessage.newBuilder().setSet(1).setOpen(true);
-    members.forEach(
-        each ->
-            set.addMembersBuilder()
-                .setDaemon(daemons.get(each).getDaemon())
-                .setMode((healing.contains(each) ? MemberMode.WO : MemberMode.RW).number()));
+    members.forEach(each ->
+        set.addMembersBuilder()
+            .setDaemon(daemons.get(each).getDaemon())
+            .setMode((healing.contains(each) ? MemberMode.WO : MemberMode.RW).number()));
     ClusterStatusReply.Builder status = ClusterStatusReply.newBuilder();
     status
         .addVolumesBuilder()
@@ -106,10 +105,8 @@ final class Pool {
 
   Fleet fleet() {
     List<PoolNode> all = new ArrayList<>();
-    nodes.forEach(
-        (name, n) ->
-            all.add(
-                new PoolNode(name, n.zone, n.cordoned, n.pod, n.outdated, n.takesMaster, n.guard)));
+    nodes.forEach((name, n) ->
+        all.add(new PoolNode(name, n.zone, n.cordoned, n.pod, n.outdated, n.takesMaster, n.guard)));
     return new Fleet(cluster(), all, known);
   }
 

@@ -174,17 +174,16 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
             .handler(new ChannelInboundHandlerAdapter())
             .connect(hosts.get(0), port);
     channel = made.channel();
-    made.addListener(
-        done -> {
-          // Netty calls this before it tells the handlers that the channel is active.
-          if (done.isSuccess()) {
-            prepare((SocketChannel) made.channel());
-          } else if (state == State.CONNECTING && hosts.size() > 1) {
-            connect(hosts.subList(1, hosts.size()), port);
-          } else {
-            end(disconnected("cannot connect: " + inWords(done.cause())));
-          }
-        });
+    made.addListener(done -> {
+      // Netty calls this before it tells the handlers that the channel is active.
+      if (done.isSuccess()) {
+        prepare((SocketChannel) made.channel());
+      } else if (state == State.CONNECTING && hosts.size() > 1) {
+        connect(hosts.subList(1, hosts.size()), port);
+      } else {
+        end(disconnected("cannot connect: " + inWords(done.cause())));
+      }
+    });
   }
 
   private void prepare(SocketChannel made) {
@@ -349,12 +348,11 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
     context
         .writer
         .write(channel, FrameType.REQUEST, request, call.takePayload())
-        .addListener(
-            done -> {
-              if (!done.isSuccess()) {
-                onBroken(done.cause());
-              }
-            });
+        .addListener(done -> {
+          if (!done.isSuccess()) {
+            onBroken(done.cause());
+          }
+        });
   }
 
   void flush() {

@@ -41,11 +41,10 @@ final class LoopAgent implements Agent {
   private boolean tryAdd(Runnable task) {
     waiting.incrementAndGet();
     try {
-      loop.execute(
-          () -> {
-            waiting.decrementAndGet();
-            run(task);
-          });
+      loop.execute(() -> {
+        waiting.decrementAndGet();
+        run(task);
+      });
       return true;
     } catch (RejectedExecutionException ended) {
       return false;

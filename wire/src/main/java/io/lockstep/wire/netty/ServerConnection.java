@@ -293,12 +293,11 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   /** Closes the connection if the certificate of its client has been revoked. On any thread. */
   void closeIfRevoked() {
     ctx.executor()
-        .execute(
-            () -> {
-              if (identity != null && context.isRevoked(identity.holder())) {
-                ctx.close();
-              }
-            });
+        .execute(() -> {
+          if (identity != null && context.isRevoked(identity.holder())) {
+            ctx.close();
+          }
+        });
   }
 
   private void refuse(HelloReply reply) {
@@ -487,14 +486,13 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
       onWritten(claim);
     } else {
       write(call, reply, payload)
-          .addListener(
-              done -> {
-                onWritten(claim);
-                if (!done.isSuccess()) {
-                  ctx.close(); // An answer is lost: closing tells the client.
-                }
-                onRoomChanged();
-              });
+          .addListener(done -> {
+            onWritten(claim);
+            if (!done.isSuccess()) {
+              ctx.close(); // An answer is lost: closing tells the client.
+            }
+            onRoomChanged();
+          });
       ctx.flush();
     }
     maybeFinish();

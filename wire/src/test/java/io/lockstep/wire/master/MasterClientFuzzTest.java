@@ -164,13 +164,12 @@ class MasterClientFuzzTest {
     }
     world.agent.advance(30_000);
     assertThat(outcomes).hasSize(200);
-    outcomes.forEach(
-        (name, code) -> {
-          int times = world.executed.getOrDefault(name, 0);
-          assertThat(times).isLessThanOrEqualTo(1);
-          assertThat(code).isIn(ErrorCode.OK, ErrorCode.TIMED_OUT);
-          assertThat(code == ErrorCode.OK && times == 0).isFalse();
-        });
+    outcomes.forEach((name, code) -> {
+      int times = world.executed.getOrDefault(name, 0);
+      assertThat(times).isLessThanOrEqualTo(1);
+      assertThat(code).isIn(ErrorCode.OK, ErrorCode.TIMED_OUT);
+      assertThat(code == ErrorCode.OK && times == 0).isFalse();
+    });
     assertThat(outcomes.values()).contains(ErrorCode.OK);
   }
 }

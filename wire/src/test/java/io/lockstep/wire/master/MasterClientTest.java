@@ -315,12 +315,11 @@ class MasterClientTest {
     agent.settle();
     List<Request> told = new ArrayList<>();
     boolean[] complete = new boolean[1];
-    masters.answering(
-        request -> {
-          told.add(request);
-          complete[0] |= request.getRenewSession().getOpenInodesComplete();
-          return renewedReply(!complete[0]);
-        });
+    masters.answering(request -> {
+      told.add(request);
+      complete[0] |= request.getRenewSession().getOpenInodesComplete();
+      return renewedReply(!complete[0]);
+    });
     agent.advance(1_000);
     assertThat(told).hasSize(4);
     assertThat(told).allMatch(request -> request.getSerializedSize() < 1 << 20);
@@ -339,11 +338,10 @@ class MasterClientTest {
     agent.settle();
     masters.next("m1", request -> renewedReply(true), BREAK);
     List<Long> told = new ArrayList<>();
-    masters.answering(
-        request -> {
-          told.addAll(request.getRenewSession().getOpenInodesList());
-          return renewedReply(!request.getRenewSession().getOpenInodesComplete());
-        });
+    masters.answering(request -> {
+      told.addAll(request.getRenewSession().getOpenInodesList());
+      return renewedReply(!request.getRenewSession().getOpenInodesComplete());
+    });
     agent.advance(1_900);
     assertThat(told).containsExactlyElementsOf(inodes);
   }

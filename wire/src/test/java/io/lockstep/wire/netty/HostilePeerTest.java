@@ -170,10 +170,8 @@ class HostilePeerTest {
     Credentials wrong = new Credentials.Secret("wrong".getBytes(StandardCharsets.UTF_8), 0);
     NettyPeers peers = net.client(ClientOptions.plain(plain.identity(), wrong, plain.failures()));
     for (int i = 0; i < 2; i++) {
-      assertThatThrownBy(
-              () ->
-                  Calls.await(
-                      peers.peer(Loopback.address(server)), Loopback.ask(), Await.DEADLINE_NS))
+      assertThatThrownBy(() ->
+              Calls.await(peers.peer(Loopback.address(server)), Loopback.ask(), Await.DEADLINE_NS))
           .hasMessageContaining("another cluster secret")
           .extracting(e -> ((Outcome) e).code())
           .isEqualTo(ErrorCode.UNAUTHENTICATED);
@@ -200,17 +198,16 @@ class HostilePeerTest {
   void aServerThatSpeaksGarbageEndsTheCallAtOnce() throws Exception {
     try (ServerSocket listener = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
       Thread garbler =
-          new Thread(
-              () -> {
-                try (Socket socket = listener.accept()) {
-                  socket
-                      .getOutputStream()
-                      .write("220 mail.example ESMTP hello\r\n".getBytes(StandardCharsets.UTF_8));
-                  while (socket.getInputStream().read() >= 0) {}
-                } catch (IOException e) {
-                  // The client broke it off, which is what the test wants.
-                }
-              });
+          new Thread(() -> {
+            try (Socket socket = listener.accept()) {
+              socket
+                  .getOutputStream()
+                  .write("220 mail.example ESMTP hello\r\n".getBytes(StandardCharsets.UTF_8));
+              while (socket.getInputStream().read() >= 0) {}
+            } catch (IOException e) {
+              // The client broke it off, which is what the test wants.
+            }
+          });
       garbler.start();
       NettyPeers peers = net.client();
       Peer peer = peers.peer("127.0.0.1:" + listener.getLocalPort());
@@ -237,14 +234,13 @@ class HostilePeerTest {
   void aHandlerThatThrowsFailsThatRequestOnly() throws Exception {
     AtomicInteger count = new AtomicInteger();
     NettyServer server =
-        net.server(
-            (request, payload, responder) -> {
-              payload.release();
-              if (count.incrementAndGet() == 1) {
-                throw new IllegalStateException("a bug");
-              }
-              responder.ok();
-            });
+        net.server((request, payload, responder) -> {
+          payload.release();
+          if (count.incrementAndGet() == 1) {
+            throw new IllegalStateException("a bug");
+          }
+          responder.ok();
+        });
     Peer peer = net.peer(server);
     assertThat(codeOf(peer)).isEqualTo(ErrorCode.IO_ERROR);
     assertThat(codeOf(peer)).isEqualTo(ErrorCode.OK);

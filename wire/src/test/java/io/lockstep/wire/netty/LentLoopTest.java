@@ -145,15 +145,14 @@ class LentLoopTest {
             LentLoop.class,
             "!runner.compareAndSet(null, Thread.currentThread())",
             "runner.updateAndGet(now -> now == keeper ? now : Thread.currentThread()) == keeper")
-        .assertCaughtBy(
-            () -> {
-              LentLoopTest test = new LentLoopTest();
-              try {
-                test.loopHasOneBorrowerAtATime();
-              } finally {
-                test.close();
-              }
-            });
+        .assertCaughtBy(() -> {
+          LentLoopTest test = new LentLoopTest();
+          try {
+            test.loopHasOneBorrowerAtATime();
+          } finally {
+            test.close();
+          }
+        });
   }
 
   @Test
@@ -164,17 +163,16 @@ class LentLoopTest {
     for (int i = 1; i <= 4; i++) {
       int length = 1000 * i;
       threads.add(
-          new Thread(
-              () -> {
-                for (int round = 0; round < 100; round++) {
-                  CompletableFuture<Answer> posted = new CompletableFuture<>();
-                  read(peer, length + 1, posted).run();
-                  int own = Await.join(readHere(peer, length, Await.DEADLINE_NS)).bytes();
-                  if (own == length && Await.join(posted).bytes() == length + 1) {
-                    right.incrementAndGet();
-                  }
-                }
-              }));
+          new Thread(() -> {
+            for (int round = 0; round < 100; round++) {
+              CompletableFuture<Answer> posted = new CompletableFuture<>();
+              read(peer, length + 1, posted).run();
+              int own = Await.join(readHere(peer, length, Await.DEADLINE_NS)).bytes();
+              if (own == length && Await.join(posted).bytes() == length + 1) {
+                right.incrementAndGet();
+              }
+            }
+          }));
     }
 
     threads.forEach(Thread::start);

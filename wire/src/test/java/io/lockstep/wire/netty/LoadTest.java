@@ -82,14 +82,13 @@ class LoadTest {
     for (int i = 0; i < THREADS; i++) {
       Random random = new Random(seed + i);
       Thread thread =
-          new Thread(
-              () -> {
-                try {
-                  step.run(random);
-                } catch (Throwable e) {
-                  net.failures.add(e);
-                }
-              });
+          new Thread(() -> {
+            try {
+              step.run(random);
+            } catch (Throwable e) {
+              net.failures.add(e);
+            }
+          });
       thread.start();
       threads.add(thread);
     }
@@ -116,32 +115,31 @@ class LoadTest {
     AtomicInteger right = new AtomicInteger();
     AtomicLong bytes = new AtomicLong();
     long started = System.nanoTime();
-    inThreads(
-        random -> {
-          Semaphore room = new Semaphore(16);
-          for (int i = 0; i < CALLS / THREADS; i++) {
-            room.acquire();
-            int size = size(random);
-            int from = random.nextInt(pattern.length - size);
-            Payload payload = Payload.of(ByteBuffer.wrap(pattern, from, size));
-            long expected = crc(payload);
-            bytes.addAndGet(2L * size);
-            peer.call(
-                Loopback.write(),
-                payload,
-                Await.DEADLINE_NS,
-                (reply, back) -> {
-                  if (Replies.isOk(reply)
-                      && reply.getObjectState().getInode() == expected
-                      && crc(back) == expected) {
-                    right.incrementAndGet();
-                  }
-                  back.release();
-                  room.release();
-                });
-          }
-          room.acquire(16);
-        });
+    inThreads(random -> {
+      Semaphore room = new Semaphore(16);
+      for (int i = 0; i < CALLS / THREADS; i++) {
+        room.acquire();
+        int size = size(random);
+        int from = random.nextInt(pattern.length - size);
+        Payload payload = Payload.of(ByteBuffer.wrap(pattern, from, size));
+        long expected = crc(payload);
+        bytes.addAndGet(2L * size);
+        peer.call(
+            Loopback.write(),
+            payload,
+            Await.DEADLINE_NS,
+            (reply, back) -> {
+              if (Replies.isOk(reply)
+                  && reply.getObjectState().getInode() == expected
+                  && crc(back) == expected) {
+                right.incrementAndGet();
+              }
+              back.release();
+              room.release();
+            });
+      }
+      room.acquire(16);
+    });
     double seconds = (System.nanoTime() - started) / 1e9;
     System.out.printf(
         "%s: %d calls in %.2f s, %.0f MB/s%n",
@@ -155,14 +153,13 @@ class LoadTest {
     AtomicInteger arrived = new AtomicInteger();
     // One call gets no answer, so the work cannot be over before the server dies.
     NettyServer first =
-        net.server(
-            (request, payload, responder) -> {
-              if (arrived.incrementAndGet() == 1) {
-                payload.release();
-              } else {
-                responder.reply(checksum(payload), payload);
-              }
-            });
+        net.server((request, payload, responder) -> {
+          if (arrived.incrementAndGet() == 1) {
+            payload.release();
+          } else {
+            responder.reply(checksum(payload), payload);
+          }
+        });
 
     int port = first.port();
     NettyPeers peers = net.client();
@@ -175,38 +172,37 @@ class LoadTest {
     CompletableFuture<Void> quarter = new CompletableFuture<>();
     CompletableFuture<Void> killed =
         quarter.thenRunAsync(first::close, task -> new Thread(task).start());
-    inThreads(
-        random -> {
-          Semaphore room = new Semaphore(64);
-          for (int i = 0; i < CALLS / THREADS; i++) {
-            // However late the server is closed, calls follow.
-            if (i == CALLS / THREADS - 1) {
-              Await.join(killed);
-            }
-            room.acquire();
-            AtomicInteger replies = new AtomicInteger();
-            peer.call(
-                Loopback.write(),
-                Payload.of(new byte[size(random) / 4]),
-                Await.DEADLINE_NS,
-                (reply, back) -> {
-                  back.release();
-                  if (replies.incrementAndGet() > 1) {
-                    twice.incrementAndGet();
-                  }
-                  switch (Replies.code(reply)) {
-                    case OK -> ok.incrementAndGet();
-                    case DISCONNECTED -> lost.incrementAndGet();
-                    default -> other.incrementAndGet();
-                  }
-                  if (ended.incrementAndGet() > CALLS / 4) {
-                    quarter.complete(null);
-                  }
-                  room.release();
-                });
-          }
-          room.acquire(64);
-        });
+    inThreads(random -> {
+      Semaphore room = new Semaphore(64);
+      for (int i = 0; i < CALLS / THREADS; i++) {
+        // However late the server is closed, calls follow.
+        if (i == CALLS / THREADS - 1) {
+          Await.join(killed);
+        }
+        room.acquire();
+        AtomicInteger replies = new AtomicInteger();
+        peer.call(
+            Loopback.write(),
+            Payload.of(new byte[size(random) / 4]),
+            Await.DEADLINE_NS,
+            (reply, back) -> {
+              back.release();
+              if (replies.incrementAndGet() > 1) {
+                twice.incrementAndGet();
+              }
+              switch (Replies.code(reply)) {
+                case OK -> ok.incrementAndGet();
+                case DISCONNECTED -> lost.incrementAndGet();
+                default -> other.incrementAndGet();
+              }
+              if (ended.incrementAndGet() > CALLS / 4) {
+                quarter.complete(null);
+              }
+              room.release();
+            });
+      }
+      room.acquire(64);
+    });
 
     assertThat(ended).hasValue(CALLS);
     assertThat(twice).hasValue(0);
@@ -221,11 +217,10 @@ class LoadTest {
   void aSlowServerMeansTimedOutInTimeAndLateAnswersGoNowhere() throws Exception {
     BlockingQueue<Responder> kept = new LinkedBlockingQueue<>();
     NettyServer server =
-        net.server(
-            (request, payload, responder) -> {
-              payload.release();
-              kept.add(responder);
-            });
+        net.server((request, payload, responder) -> {
+          payload.release();
+          kept.add(responder);
+        });
     Peer peer = net.peer(server);
     long started = System.nanoTime();
     List<Reply> replies = new ArrayList<>();
@@ -382,11 +377,10 @@ class LoadTest {
   void callsBeyondTheBoundAreBusyAtOnce() throws Exception {
     BlockingQueue<Responder> kept = new LinkedBlockingQueue<>();
     NettyServer server =
-        net.server(
-            (request, payload, responder) -> {
-              payload.release();
-              kept.add(responder);
-            });
+        net.server((request, payload, responder) -> {
+          payload.release();
+          kept.add(responder);
+        });
     ClientLimits limits = new ClientLimits(1, 10, MIB, 1000, Await.DEADLINE_NS, Transport.NATIVE);
     Peer peer = net.client(net.clientOptions().with(limits)).peer(Loopback.address(server));
     List<CompletableFuture<Reply>> calls = new ArrayList<>();
@@ -454,12 +448,11 @@ class LoadTest {
     BlockingQueue<Responder> reads = new LinkedBlockingQueue<>();
     AtomicInteger most = new AtomicInteger();
     NettyServer server =
-        net.server(
-            (request, payload, responder) -> {
-              payload.release();
-              reads.add(responder);
-              most.accumulateAndGet(reads.size(), Math::max);
-            });
+        net.server((request, payload, responder) -> {
+          payload.release();
+          reads.add(responder);
+          most.accumulateAndGet(reads.size(), Math::max);
+        });
     Peer peer = net.peer(server);
     List<CompletableFuture<Reply>> calls = new ArrayList<>();
     Request read =

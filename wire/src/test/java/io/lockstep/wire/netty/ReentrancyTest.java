@@ -43,11 +43,10 @@ class ReentrancyTest {
   }
 
   private NettyServer sink() throws Exception {
-    return net.server(
-        (request, payload, responder) -> {
-          payload.release();
-          responder.ok();
-        });
+    return net.server((request, payload, responder) -> {
+      payload.release();
+      responder.ok();
+    });
   }
 
   private Agent agentOf(Peer peer) {
@@ -70,14 +69,13 @@ class ReentrancyTest {
         (reply, none) -> peer.call(Loopback.write(), Await.DEADLINE_NS, note);
 
     agentOf(peer)
-        .deliver(
-            () -> {
-              // On the client's loop, which therefore learns of the end only by a write.
-              server.close();
-              for (int i = 0; i < CALLS; i++) {
-                peer.call(Loopback.write(), large(), Await.DEADLINE_NS, repeat);
-              }
-            });
+        .deliver(() -> {
+          // On the client's loop, which therefore learns of the end only by a write.
+          server.close();
+          for (int i = 0; i < CALLS; i++) {
+            peer.call(Loopback.write(), large(), Await.DEADLINE_NS, repeat);
+          }
+        });
 
     assertAllEndWith(ErrorCode.DISCONNECTED);
   }
@@ -98,12 +96,11 @@ class ReentrancyTest {
             });
     Peer peer = net.peer(server);
     agentOf(peer)
-        .deliver(
-            () -> {
-              for (int i = 0; i < CALLS; i++) {
-                peer.call(Loopback.ask(), Await.DEADLINE_NS, note);
-              }
-            });
+        .deliver(() -> {
+          for (int i = 0; i < CALLS; i++) {
+            peer.call(Loopback.ask(), Await.DEADLINE_NS, note);
+          }
+        });
     Await.until("four calls end", () -> first.size() == 4);
 
     // The other requests are held, and each answer that is sent makes room for one.

@@ -69,9 +69,8 @@ class RefusedHandshakeTest {
   @Test
   void passingOnTheCodeIsCaught() {
     Patch.of(ClientHandshake.class, "passes ? ErrorCode.DISCONNECTED : code", "code")
-        .assertCaughtBy(
-            () ->
-                new RefusedHandshakeTest().refusalThatIsWorthRepeatingCountsAsABrokenConnection());
+        .assertCaughtBy(() ->
+            new RefusedHandshakeTest().refusalThatIsWorthRepeatingCountsAsABrokenConnection());
   }
 
   /** A mount of release 0.5 passes the code on. */

@@ -139,11 +139,10 @@ class TlsCostTest {
     for (; System.nanoTime() - started < ROUND_NS; calls++) {
       room.acquire();
       Calls.async(peer, request, Await.DEADLINE_NS)
-          .thenAccept(
-              reply -> {
-                failed.addAndGet(Replies.isOk(reply) ? 0 : 1);
-                room.release();
-              });
+          .thenAccept(reply -> {
+            failed.addAndGet(Replies.isOk(reply) ? 0 : 1);
+            room.release();
+          });
     }
     room.acquire(window);
     assertThat(failed).hasValue(0);

@@ -223,11 +223,10 @@ public final class MasterContext {
   public void ask(UUID daemon, Request request, long timeoutNs, Consumer<Reply> then) {
     String address = address(daemon);
     if (address.isEmpty()) {
-      enter(
-          () ->
-              then.accept(
-                  Replies.failure(
-                      ErrorCode.DISCONNECTED, "daemon " + daemon + " has announced no address")));
+      enter(() ->
+          then.accept(
+              Replies.failure(
+                  ErrorCode.DISCONNECTED, "daemon " + daemon + " has announced no address")));
       return;
     }
     askAt(address, daemon, request, timeoutNs, then);

@@ -36,10 +36,9 @@ public record VolumeRows(Namespace namespace) {
     Catalogue catalogue = new Catalogue(state);
     return catalogue.volumes().stream()
         .filter(volume -> !volume.hasDeletion())
-        .filter(
-            volume ->
-                catalogue.snapshots(volume.getVolume()).getSnapshotsList().stream()
-                    .anyMatch(each -> each.getName().startsWith(prefix)))
+        .filter(volume ->
+            catalogue.snapshots(volume.getVolume()).getSnapshotsList().stream()
+                .anyMatch(each -> each.getName().startsWith(prefix)))
         .map(volume -> row(state, volume))
         .toList();
   }

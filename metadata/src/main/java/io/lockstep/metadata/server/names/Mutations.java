@@ -391,11 +391,10 @@ public final class Mutations {
       }
     }
     if (changes.getChangesList().stream()
-        .anyMatch(
-            change ->
-                change.hasGiveBack()
-                    || change.hasCaughtUp()
-                    || change.getRemoveEntry().getDirectory())) {
+        .anyMatch(change ->
+            change.hasGiveBack()
+                || change.hasCaughtUp()
+                || change.getRemoveEntry().getDirectory())) {
       delegations.onGivenBack();
     }
     ChangeLeases.ask(

@@ -122,11 +122,10 @@ public final class Reaper {
   /** Makes orphans of the segments that truncations have left (P26). The files take turns. */
   private void dropCutSegments() {
     Long next =
-        ports.read(
-            state -> {
-              long later = CutFiles.next(namespace, state, cutCursor);
-              return later != 0 || cutCursor == 0 ? later : CutFiles.next(namespace, state, 0);
-            });
+        ports.read(state -> {
+          long later = CutFiles.next(namespace, state, cutCursor);
+          return later != 0 || cutCursor == 0 ? later : CutFiles.next(namespace, state, 0);
+        });
     cutCursor = next == null ? 0 : next;
     cutting = cutCursor != 0;
     if (cutting) {
@@ -310,27 +309,24 @@ public final class Reaper {
       SetConfig config, List<Long> inodes, List<DeadRecord> dead, Map<Integer, Reply> replies) {
     boolean all = replies.values().stream().allMatch(Replies::isOk);
     if (!all || replies.isEmpty()) {
-      replies.forEach(
-          (member, reply) -> {
-            if (!Replies.isOk(reply)) {
-              LOG.debug(
-                  "set {} member {} did not delete: {} {}",
-                  config.set(),
-                  member,
-                  Replies.code(reply),
-                  reply.getMessage());
-            }
-          });
+      replies.forEach((member, reply) -> {
+        if (!Replies.isOk(reply)) {
+          LOG.debug(
+              "set {} member {} did not delete: {} {}",
+              config.set(),
+              member,
+              Replies.code(reply),
+              reply.getMessage());
+        }
+      });
       deleting.remove(config.set());
       return;
     }
     List<Integer> confirmed = config.writers().stream().map(Member::id).toList();
     boolean complete =
         dead.stream()
-            .allMatch(
-                record ->
-                    config.absent().stream()
-                        .allMatch(id -> record.getConfirmedList().contains(id)));
+            .allMatch(record ->
+                config.absent().stream().allMatch(id -> record.getConfirmedList().contains(id)));
     if (!complete) {
       confirm(config.set(), confirmed, inodes);
       return;

@@ -105,10 +105,8 @@ public final class AccountKeeper {
 
   private void step(long volume, int rowsMax) {
     Boolean due =
-        context.read(
-            state ->
-                new Accounts(state, volume).needSteps()
-                    && new Catalogue(state).isWholeTree(volume));
+        context.read(state ->
+            new Accounts(state, volume).needSteps() && new Catalogue(state).isWholeTree(volume));
     if (!Boolean.TRUE.equals(due)) {
       stepping.remove(volume);
       return;

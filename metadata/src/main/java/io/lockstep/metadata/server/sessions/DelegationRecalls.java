@@ -96,12 +96,11 @@ public final class DelegationRecalls {
 
   /** By any thread. {@code then} gets what the session may ask the log for now; null = nothing. */
   public void admit(long session, Delegate asked, Consumer<@Nullable Delegate> then) {
-    ports.enter(
-        () -> {
-          boolean may = mayHold(session) && !isPaused(asked.getDirectory());
-          List<Long> also = asked.getAlsoList().stream().filter(each -> !isPaused(each)).toList();
-          then.accept(may ? asked.toBuilder().clearAlso().addAllAlso(also).build() : null);
-        });
+    ports.enter(() -> {
+      boolean may = mayHold(session) && !isPaused(asked.getDirectory());
+      List<Long> also = asked.getAlsoList().stream().filter(each -> !isPaused(each)).toList();
+      then.accept(may ? asked.toBuilder().clearAlso().addAllAlso(also).build() : null);
+    });
   }
 
   private boolean mayHold(long session) {

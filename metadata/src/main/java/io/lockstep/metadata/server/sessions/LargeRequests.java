@@ -56,11 +56,10 @@ public final class LargeRequests implements RequestFilter {
     next.onRequest(
         request,
         payload,
-        responder.through(
-            (reply, body) -> {
-              giveBack(party, sizeBytes);
-              responder.reply(reply, body);
-            }));
+        responder.through((reply, body) -> {
+          giveBack(party, sizeBytes);
+          responder.reply(reply, body);
+        }));
   }
 
   /**

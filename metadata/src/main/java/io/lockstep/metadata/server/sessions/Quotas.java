@@ -109,9 +109,8 @@ public final class Quotas {
   public Reply limit(long volume, Reply disks) {
     return of(volume)
         .filter(quota -> disks.hasStatFilesystem())
-        .map(
-            quota ->
-                disks.toBuilder().setStatFilesystem(quota.limit(disks.getStatFilesystem())).build())
+        .map(quota ->
+            disks.toBuilder().setStatFilesystem(quota.limit(disks.getStatFilesystem())).build())
         .orElse(disks);
   }
 

@@ -231,12 +231,11 @@ public final class Sessions {
       Session session = sessions.get(id);
       return session != null
           && sessions.values().stream()
-              .anyMatch(
-                  other ->
-                      other.volume == session.volume
-                          && other.kind != SessionKind.MIRROR_READER
-                          && !other.machine.isEmpty()
-                          && !other.machine.equals(session.machine));
+              .anyMatch(other ->
+                  other.volume == session.volume
+                      && other.kind != SessionKind.MIRROR_READER
+                      && !other.machine.isEmpty()
+                      && !other.machine.equals(session.machine));
     }
   }
 
@@ -305,13 +304,12 @@ public final class Sessions {
       }
       lastCheckNs = nowNs;
       List<Long> expired = new ArrayList<>();
-      sessions.forEach(
-          (id, session) -> {
-            if (!session.ending && nowNs - session.renewedNs > lifeNs) {
-              session.ending = true;
-              expired.add(id);
-            }
-          });
+      sessions.forEach((id, session) -> {
+        if (!session.ending && nowNs - session.renewedNs > lifeNs) {
+          session.ending = true;
+          expired.add(id);
+        }
+      });
       return expired;
     }
   }

@@ -237,9 +237,8 @@ public final class Daemons {
     long bytes =
         yielding.stream()
             .filter(daemon.replicas::containsKey)
-            .mapToLong(
-                set ->
-                    Math.max(0, daemon.allocatedBytes(set) - daemon.replica(set).getCommonBytes()))
+            .mapToLong(set ->
+                Math.max(0, daemon.allocatedBytes(set) - daemon.replica(set).getCommonBytes()))
             .sum();
     return Math.min(bytes, daemon.usedBytes());
   }
@@ -295,19 +294,18 @@ public final class Daemons {
 
   private Disk disk(Daemon daemon, long nowNs) {
     Map<Long, Disk.Replica> replicas = new HashMap<>();
-    daemon.replicas.forEach(
-        (set, row) ->
-            replicas.put(
-                set,
-                new Disk.Replica(
-                    row.getCounting() ? 0 : row.getEpoch(),
-                    daemon.allocatedBytes(set),
-                    row.getState().equals("LOST"),
-                    row.hasHealStall(),
-                    row.getMissingObjects() > 0,
-                    scrubbed(row),
-                    row.getKinSet(),
-                    row.getCommonBytes())));
+    daemon.replicas.forEach((set, row) ->
+        replicas.put(
+            set,
+            new Disk.Replica(
+                row.getCounting() ? 0 : row.getEpoch(),
+                daemon.allocatedBytes(set),
+                row.getState().equals("LOST"),
+                row.hasHealStall(),
+                row.getMissingObjects() > 0,
+                scrubbed(row),
+                row.getKinSet(),
+                row.getCommonBytes())));
     boolean fewInodes = daemon.freeInodes() < FEW_INODES * daemon.inodes.getTotal();
     boolean failed = daemon.failedNs != null && nowNs - daemon.failedNs < SUSPECT_NS;
     DownReason.Kind down = daemon.record.getDown().getKind();
@@ -436,10 +434,9 @@ public final class Daemons {
         SlowDisks.among(
             daemons.values().stream()
                 .filter(each -> each.heard && nowNs - each.heardNs < JUDGED_NS)
-                .map(
-                    each ->
-                        new SlowDisks.Measured(
-                            each.id, each.diskClass(), each.medium, each.flushes, isSlow(each.id)))
+                .map(each ->
+                    new SlowDisks.Measured(
+                        each.id, each.diskClass(), each.medium, each.flushes, isSlow(each.id)))
                 .toList());
   }
 
@@ -570,35 +567,34 @@ public final class Daemons {
     return daemons.values().stream()
         .sorted(
             Comparator.comparing((Daemon each) -> each.record.getName()).thenComparing(Daemon::id))
-        .map(
-            each ->
-                withTrouble(each.record, slow.get(each.id))
-                    .setDaemon(each.record.getDaemon())
-                    .setAddress(each.address())
-                    .setIncarnation(each.incarnation())
-                    .setAlive(isAlive(each.id(), nowNs))
-                    .setHeardMsAgo(each.heard ? (nowNs - each.heardNs) / 1_000_000 : 0)
-                    .setVersion(each.record.getVersion())
-                    .setMachine(each.record.getMachine())
-                    .setZone(each.zone())
-                    .setDiskClass(each.diskClass())
-                    .setMedium(each.medium)
-                    .setFlushUs(SlowDisks.usualUs(each.flushes))
-                    .setRetiring(each.record.hasRetirement())
-                    .setDirectory(each.directory)
-                    .setGivenUp(isGivenUp(each, nowNs))
-                    .setName(each.record.getName())
-                    .setCapacityBytes(each.capacityBytes)
-                    .setFreeBytes(each.freeBytes)
-                    .setUsedBytes(each.usedBytes)
-                    .setInodes(each.inodes)
-                    .setUnreachable(each.unreachable)
-                    .setClockAheadMs(each.clockAheadMs)
-                    .setDiskError(each.diskError)
-                    .setDiskErrorMsAgo(
-                        each.diskError.isEmpty() ? 0 : (nowNs - each.diskErrorNs) / 1_000_000)
-                    .addAllReplicas(each.replicas.values())
-                    .build())
+        .map(each ->
+            withTrouble(each.record, slow.get(each.id))
+                .setDaemon(each.record.getDaemon())
+                .setAddress(each.address())
+                .setIncarnation(each.incarnation())
+                .setAlive(isAlive(each.id(), nowNs))
+                .setHeardMsAgo(each.heard ? (nowNs - each.heardNs) / 1_000_000 : 0)
+                .setVersion(each.record.getVersion())
+                .setMachine(each.record.getMachine())
+                .setZone(each.zone())
+                .setDiskClass(each.diskClass())
+                .setMedium(each.medium)
+                .setFlushUs(SlowDisks.usualUs(each.flushes))
+                .setRetiring(each.record.hasRetirement())
+                .setDirectory(each.directory)
+                .setGivenUp(isGivenUp(each, nowNs))
+                .setName(each.record.getName())
+                .setCapacityBytes(each.capacityBytes)
+                .setFreeBytes(each.freeBytes)
+                .setUsedBytes(each.usedBytes)
+                .setInodes(each.inodes)
+                .setUnreachable(each.unreachable)
+                .setClockAheadMs(each.clockAheadMs)
+                .setDiskError(each.diskError)
+                .setDiskErrorMsAgo(
+                    each.diskError.isEmpty() ? 0 : (nowNs - each.diskErrorNs) / 1_000_000)
+                .addAllReplicas(each.replicas.values())
+                .build())
         .toList();
   }
 

@@ -84,12 +84,11 @@ public final class DeletedVolumes {
     // Room that is on its way, or that of an older deleted volume, may be enough.
     String full =
         holders.stream()
-            .filter(
-                id ->
-                    mayWait
-                        && isAlive(id)
-                        && !(disks.containsKey(id) && disks.get(id).isPaused(ports.nowNs()))
-                        && fill(id).excessBytes() > daemons.yieldingBytes(daemons.get(id)))
+            .filter(id ->
+                mayWait
+                    && isAlive(id)
+                    && !(disks.containsKey(id) && disks.get(id).isPaused(ports.nowNs()))
+                    && fill(id).excessBytes() > daemons.yieldingBytes(daemons.get(id)))
             .map(id -> "the disk of " + daemons.get(id).name() + " is nearly full")
             .findFirst()
             .orElse("");
@@ -189,11 +188,10 @@ public final class DeletedVolumes {
     for (VolumeRecord volume : yielding) {
       byId.put(volume.getVolume(), volume);
       holders(volume)
-          .forEach(
-              (id, bytes) ->
-                  shares
-                      .computeIfAbsent(id, any -> new ArrayList<>())
-                      .add(new RoomYield.Share(volume.getVolume(), bytes)));
+          .forEach((id, bytes) ->
+              shares
+                  .computeIfAbsent(id, any -> new ArrayList<>())
+                  .add(new RoomYield.Share(volume.getVolume(), bytes)));
     }
     List<Long> ended =
         all.stream()
@@ -219,12 +217,11 @@ public final class DeletedVolumes {
   /** A quick deletion is over before the next tick, and before the disk has reported its room. */
   private void onRemoving(VolumeRecord volume) {
     holders(volume)
-        .forEach(
-            (id, bytes) -> {
-              if (bytes > 0) {
-                disk(id).onDeleting(ports.nowNs());
-              }
-            });
+        .forEach((id, bytes) -> {
+          if (bytes > 0) {
+            disk(id).onDeleting(ports.nowNs());
+          }
+        });
   }
 
   private RoomYield disk(UUID id) {

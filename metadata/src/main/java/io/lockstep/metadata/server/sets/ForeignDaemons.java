@@ -77,14 +77,13 @@ public final class ForeignDaemons {
   /** The rows of the cluster status. */
   public List<ForeignDaemonRow> rows(long nowNs) {
     return daemons.entrySet().stream()
-        .map(
-            each ->
-                ForeignDaemonRow.newBuilder()
-                    .setDaemon(Convert.message(each.getKey()))
-                    .setCluster(each.getValue().cluster)
-                    .setRefusals(each.getValue().refusals)
-                    .setRefusedMsAgo((nowNs - each.getValue().refusedNs) / 1_000_000)
-                    .build())
+        .map(each ->
+            ForeignDaemonRow.newBuilder()
+                .setDaemon(Convert.message(each.getKey()))
+                .setCluster(each.getValue().cluster)
+                .setRefusals(each.getValue().refusals)
+                .setRefusedMsAgo((nowNs - each.getValue().refusedNs) / 1_000_000)
+                .build())
         .toList();
   }
 

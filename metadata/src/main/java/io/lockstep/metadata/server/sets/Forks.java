@@ -152,11 +152,10 @@ public final class Forks {
   public List<ForkedReplica> rows() {
     return histories.keySet().stream()
         .filter(this::isUndecided)
-        .flatMap(
-            set ->
-                of(set).keySet().stream()
-                    .filter(daemon -> hasRival(history(set, daemon), known.values()))
-                    .map(daemon -> row(set, daemon)))
+        .flatMap(set ->
+            of(set).keySet().stream()
+                .filter(daemon -> hasRival(history(set, daemon), known.values()))
+                .map(daemon -> row(set, daemon)))
         .toList();
   }
 

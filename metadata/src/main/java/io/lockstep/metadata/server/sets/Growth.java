@@ -221,10 +221,9 @@ public final class Growth {
     List<Daemons.Daemon> members = reporting(config.readers()).toList();
     return !members.isEmpty()
         && members.stream()
-            .allMatch(
-                each ->
-                    each.freeBytes() >= ROOM_BYTES_MIN
-                        && each.freeInodesAmong(members) >= ROOM_INODES_MIN);
+            .allMatch(each ->
+                each.freeBytes() >= ROOM_BYTES_MIN
+                    && each.freeInodesAmong(members) >= ROOM_INODES_MIN);
   }
 
   private Stream<SetConfig> configs(VolumeRecord volume) {

@@ -108,12 +108,11 @@ public final class Placement {
     sets.values().forEach(changes::tidy);
     if (hasHeardAll()) {
       daemons.places(ports.nowNs()).values().stream()
-          .filter(
-              place ->
-                  isReplaced(place)
-                      && sets.values().stream()
-                          .noneMatch(
-                              set -> has(set, place) && !(set.yields() && isStuck(place.daemon()))))
+          .filter(place ->
+              isReplaced(place)
+                  && sets.values().stream()
+                      .noneMatch(
+                          set -> has(set, place) && !(set.yields() && isStuck(place.daemon()))))
           .forEach(place -> forget(Convert.message(place.daemon()), reply -> {}));
     }
   }

@@ -204,10 +204,8 @@ final class RestoredObjects {
       return rows.stream()
           .map(ListSetInodesReply.Row::getAttributes)
           .filter(known -> known.getInode() <= last)
-          .filter(
-              known ->
-                  written.contains(known.getInode())
-                      || !isWhole(known, objects.get(known.getInode())))
+          .filter(known ->
+              written.contains(known.getInode()) || !isWhole(known, objects.get(known.getInode())))
           .map(Attributes::getInode)
           .toList();
     }
@@ -248,21 +246,20 @@ final class RestoredObjects {
     /** Running mounts may have cached the backup's sizes, or that there is no lost+found (P14). */
     private void recallNames(AdoptObjects adopted) {
       Set<Long> directories =
-          ports.read(
-              state -> {
-                Set<Long> changed = new TreeSet<>();
-                VolumeRecord volume = new Catalogue(state).volume(record.getVolume());
-                if (volume != null) {
-                  changed.add(volume.getRoot());
-                }
-                for (AdoptObjects.Item item : adopted.getItemsList()) {
-                  changed.addAll(namespace.covering(state, item.getInode()));
-                  if (item.hasLabel()) {
-                    changed.addAll(namespace.covering(state, item.getLabel().getFile()));
-                  }
-                }
-                return changed;
-              });
+          ports.read(state -> {
+            Set<Long> changed = new TreeSet<>();
+            VolumeRecord volume = new Catalogue(state).volume(record.getVolume());
+            if (volume != null) {
+              changed.add(volume.getRoot());
+            }
+            for (AdoptObjects.Item item : adopted.getItemsList()) {
+              changed.addAll(namespace.covering(state, item.getInode()));
+              if (item.hasLabel()) {
+                changed.addAll(namespace.covering(state, item.getLabel().getFile()));
+              }
+            }
+            return changed;
+          });
       if (directories != null) {
         lockd.recallNames(0, directories, ports.times().operationNs(), code -> {});
       }

@@ -24,13 +24,12 @@ record RoomForecast(List<Disk> disks, Collection<LoggedSet> sets) {
   /** The running disks whose replicas would not fit elsewhere, the worst first. */
   List<UnfitRebuild> againstLosses() {
     return Loss.unfit(disks, sets.stream().map(LoggedSet::placed).toList()).stream()
-        .map(
-            loss ->
-                UnfitRebuild.newBuilder()
-                    .setName(loss.place().name())
-                    .setBytes(loss.bytes())
-                    .setNeedsLargerDisk(loss.needsLargerDisk())
-                    .build())
+        .map(loss ->
+            UnfitRebuild.newBuilder()
+                .setName(loss.place().name())
+                .setBytes(loss.bytes())
+                .setNeedsLargerDisk(loss.needsLargerDisk())
+                .build())
         .toList();
   }
 
@@ -46,11 +45,10 @@ record RoomForecast(List<Disk> disks, Collection<LoggedSet> sets) {
   private int missingOn(List<Disk> all, Set<UUID> leaving) {
     List<Disk> retired =
         all.stream()
-            .map(
-                disk ->
-                    leaving.contains(disk.daemon())
-                        ? disk.at(disk.place().with(new Retired(null, false)))
-                        : disk)
+            .map(disk ->
+                leaving.contains(disk.daemon())
+                    ? disk.at(disk.place().with(new Retired(null, false)))
+                    : disk)
             .toList();
     return Shortage.of(
             new Layout(retired, sets.stream().map(LoggedSet::placed).toList()), set -> true)

@@ -108,9 +108,8 @@ public final class Stamps {
       note.setOtherDaemons(!heardBefore.isEmpty() && !heardBefore.equals(witnesses));
       heard.clear();
     }
-    unlogged.forEach(
-        (daemon, stamp) ->
-            note.addStoredBuilder().setDaemon(Convert.message(daemon)).setStamp(stamp));
+    unlogged.forEach((daemon, stamp) ->
+        note.addStoredBuilder().setDaemon(Convert.message(daemon)).setStamp(stamp));
     Map<UUID, Long> sent = Map.copyOf(unlogged);
     context.log(
         context.operationAfter(lockd.newestToken()).setNoteStamps(note),

@@ -75,18 +75,17 @@ final class CopyRounds {
         copies.stream()
             .collect(Collectors.groupingBy(FileCopy::getSet, TreeMap::new, Collectors.toList()));
     Set<Long> unanswered = new HashSet<>(bySet.keySet());
-    bySet.forEach(
-        (set, ofSet) ->
-            copySmall(
-                set,
-                ofSet,
-                made -> {
-                  made.forEach(copy -> results.put(copy, ErrorCode.OK));
-                  unanswered.remove(set);
-                  if (unanswered.isEmpty()) {
-                    copyRest(copies, results, then);
-                  }
-                }));
+    bySet.forEach((set, ofSet) ->
+        copySmall(
+            set,
+            ofSet,
+            made -> {
+              made.forEach(copy -> results.put(copy, ErrorCode.OK));
+              unanswered.remove(set);
+              if (unanswered.isEmpty()) {
+                copyRest(copies, results, then);
+              }
+            }));
   }
 
   private void copySmall(long set, List<FileCopy> copies, Consumer<List<FileCopy>> then) {

@@ -31,17 +31,16 @@ final class DiskPressure {
    */
   Set<UUID> onLook(Map<UUID, Fill> now) {
     Set<UUID> pressed = new HashSet<>();
-    now.forEach(
-        (daemon, fill) -> {
-          Fill former = before.get(daemon);
-          // Not the free bytes: they stay at 0 until the reserve of the disk is back.
-          if (former != null
-              && former.isNearlyFull()
-              && fill.isNearlyFull()
-              && former.usedBytes() - fill.usedBytes() <= NOISE_BYTES) {
-            pressed.add(daemon);
-          }
-        });
+    now.forEach((daemon, fill) -> {
+      Fill former = before.get(daemon);
+      // Not the free bytes: they stay at 0 until the reserve of the disk is back.
+      if (former != null
+          && former.isNearlyFull()
+          && fill.isNearlyFull()
+          && former.usedBytes() - fill.usedBytes() <= NOISE_BYTES) {
+        pressed.add(daemon);
+      }
+    });
     before = Map.copyOf(now);
     return pressed;
   }

@@ -74,14 +74,13 @@ public final class MirrorKeeper {
 
   public Reply list(ListMirrors asked) {
     MirrorsReply.Builder reply = MirrorsReply.newBuilder().addAllMirrors(rows());
-    return read(
-        state -> {
-          VolumeRecord volume = new Catalogue(state).volume(asked.getCredentialsOf());
-          if (volume != null) {
-            reply.setCredentials(new VolumeMirroring(state, volume.getVolume()).credentials());
-          }
-          return Reply.newBuilder().setMirrors(reply).build();
-        });
+    return read(state -> {
+      VolumeRecord volume = new Catalogue(state).volume(asked.getCredentialsOf());
+      if (volume != null) {
+        reply.setCredentials(new VolumeMirroring(state, volume.getVolume()).credentials());
+      }
+      return Reply.newBuilder().setMirrors(reply).build();
+    });
   }
 
   public Reply addRows(Reply status) {
@@ -166,19 +165,18 @@ public final class MirrorKeeper {
   }
 
   private Reply describe(long id) {
-    return read(
-        state -> {
-          Catalogue catalogue = new Catalogue(state);
-          SessionRecord session = catalogue.session(id);
-          if (session == null) {
-            return ended(id);
-          }
-          MirrorRows rows = new MirrorRows(state, context.wallTimeNs());
-          MirrorsReply.Builder reply =
-              MirrorsReply.newBuilder()
-                  .addMirrors(rows.withPositions(catalogue.volume(session.getVolume())));
-          return Reply.newBuilder().setMirrors(reply).build();
-        });
+    return read(state -> {
+      Catalogue catalogue = new Catalogue(state);
+      SessionRecord session = catalogue.session(id);
+      if (session == null) {
+        return ended(id);
+      }
+      MirrorRows rows = new MirrorRows(state, context.wallTimeNs());
+      MirrorsReply.Builder reply =
+          MirrorsReply.newBuilder()
+              .addMirrors(rows.withPositions(catalogue.volume(session.getVolume())));
+      return Reply.newBuilder().setMirrors(reply).build();
+    });
   }
 
   // ---- the service at the source

@@ -236,17 +236,15 @@ public final class ObjectCopy {
       RareBranch.COPY_SOURCE_DAMAGED.reach();
       copyFromOthers(offset);
     } else if (!endedByFailure(replies, false)) {
-      replies.forEach(
-          (id, reply) -> {
-            if (reply.getObjectState().getLeftToHeal()) {
-              missedBy.add(id);
-            }
-          });
+      replies.forEach((id, reply) -> {
+        if (reply.getObjectState().getLeftToHeal()) {
+          missedBy.add(id);
+        }
+      });
       copying.removeIf(member -> missedBy.contains(member.id()));
-      copying.removeIf(
-          member ->
-              replies.containsKey(member.id())
-                  && (last || replies.get(member.id()).getObjectState().getSharedWhole()));
+      copying.removeIf(member ->
+          replies.containsKey(member.id())
+              && (last || replies.get(member.id()).getObjectState().getSharedWhole()));
       next.run();
     }
   }

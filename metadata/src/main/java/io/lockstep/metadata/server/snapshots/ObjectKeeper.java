@@ -165,11 +165,10 @@ public final class ObjectKeeper {
    */
   public void keep(long inode, Token token, Token seal, Consumer<ErrorCode> then) {
     Attributes file =
-        ports.read(
-            state ->
-                SnapshotOperations.isWanted(namespace, state, inode)
-                    ? namespace.attributes(state, inode)
-                    : Attributes.getDefaultInstance());
+        ports.read(state ->
+            SnapshotOperations.isWanted(namespace, state, inode)
+                ? namespace.attributes(state, inode)
+                : Attributes.getDefaultInstance());
     if (file == null) {
       then.accept(ErrorCode.CLOSING);
       return;

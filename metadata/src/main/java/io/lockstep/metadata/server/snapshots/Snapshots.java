@@ -163,11 +163,10 @@ public final class Snapshots {
   public void expire(long volume, VolumeSnapshotsRecord all) {
     if (!expiring) {
       UndoSnapshots.expired(all, ports.wallTimeNs())
-          .ifPresent(
-              old -> {
-                expiring = true;
-                retireOnce(volume, old.getSnapshot(), reply -> expiring = false);
-              });
+          .ifPresent(old -> {
+            expiring = true;
+            retireOnce(volume, old.getSnapshot(), reply -> expiring = false);
+          });
     }
   }
 
@@ -317,10 +316,9 @@ public final class Snapshots {
     }
     // Before the writers are paused. The log checks it again.
     Reply allowed =
-        ports.read(
-            state ->
-                MirrorRounds.checkCut(
-                    new VolumeMirroring(state, volume.getVolume()), mirror, ports.wallTimeNs()));
+        ports.read(state ->
+            MirrorRounds.checkCut(
+                new VolumeMirroring(state, volume.getVolume()), mirror, ports.wallTimeNs()));
     if (allowed != null && !Replies.isOk(allowed)) {
       return allowed;
     }

@@ -244,18 +244,16 @@ final class Surveyor {
         0,
         () -> {
           Optional<SpaceReport> report = job.step();
-          context.enter(
-              () -> {
-                report.ifPresent(found -> onFinished(job, found));
-                next.run();
-              });
+          context.enter(() -> {
+            report.ifPresent(found -> onFinished(job, found));
+            next.run();
+          });
         },
         failure ->
-            context.enter(
-                () -> {
-                  end(job);
-                  next.run();
-                }));
+            context.enter(() -> {
+              end(job);
+              next.run();
+            }));
   }
 
   private void onFinished(SurveyJob job, SpaceReport report) {

@@ -52,10 +52,8 @@ final class ReplicaReproductions {
 
     ReplicaVariant variant() throws UserError {
       return ReplicaVariant.named(name)
-          .orElseThrow(
-              () ->
-                  UserError.misuse(
-                      "--variant is \"%s\", expected longhorn-before or lockstep", name));
+          .orElseThrow(() ->
+              UserError.misuse("--variant is \"%s\", expected longhorn-before or lockstep", name));
     }
   }
 

@@ -96,11 +96,9 @@ final class SnapshotReproduction implements Callable<Integer> {
 
     SnapshotVariant variant() throws UserError {
       return SnapshotVariant.named(name)
-          .orElseThrow(
-              () ->
-                  UserError.misuse(
-                      "--variant is \"%s\", expected cubefs-before, cubefs-after or lockstep",
-                      name));
+          .orElseThrow(() ->
+              UserError.misuse(
+                  "--variant is \"%s\", expected cubefs-before, cubefs-after or lockstep", name));
     }
   }
 

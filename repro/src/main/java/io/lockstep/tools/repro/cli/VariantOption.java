@@ -18,9 +18,8 @@ final class VariantOption {
 
   EagerLockVariant variant() throws UserError {
     return EagerLockVariant.named(name)
-        .orElseThrow(
-            () ->
-                UserError.misuse(
-                    "--variant is \"%s\", expected afr-before, afr-after or lockstep", name));
+        .orElseThrow(() ->
+            UserError.misuse(
+                "--variant is \"%s\", expected afr-before, afr-after or lockstep", name));
   }
 }

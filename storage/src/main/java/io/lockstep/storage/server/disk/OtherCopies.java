@@ -79,11 +79,10 @@ public final class OtherCopies implements DiskAgent.CopyFinder {
 
   @Override
   public void onMended(Replica replica, ObjectKey key, long block) {
-    context.toControl(
-        () -> {
-          replica.scrub.onWrong(key, List.of(block));
-          replica.scrub.onTried(key, block, ScrubState.Result.REPAIRED);
-        });
+    context.toControl(() -> {
+      replica.scrub.onWrong(key, List.of(block));
+      replica.scrub.onTried(key, block, ScrubState.Result.REPAIRED);
+    });
   }
 
   private void askNext(

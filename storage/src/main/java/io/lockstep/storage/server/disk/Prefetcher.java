@@ -92,18 +92,17 @@ public final class Prefetcher {
     cachedInARow = 0;
     long batch = batches.get();
     try {
-      readers.execute(
-          () -> {
-            try {
-              long beginNs = clock.nowNs();
-              if (beginNs - deadlineNs <= 0) {
-                prefetch.run();
-                maybeNeed(beginNs, () -> batches.get() != batch);
-              }
-            } finally {
-              then.run();
-            }
-          });
+      readers.execute(() -> {
+        try {
+          long beginNs = clock.nowNs();
+          if (beginNs - deadlineNs <= 0) {
+            prefetch.run();
+            maybeNeed(beginNs, () -> batches.get() != batch);
+          }
+        } finally {
+          then.run();
+        }
+      });
       return true;
     } catch (RejectedExecutionException e) {
       return false;

@@ -316,10 +316,9 @@ public final class Replica {
     }
     marks
         .pending()
-        .forEach(
-            (member, mark) ->
-                state.addPending(
-                    PendingMark.newBuilder().setMember(member).setVersion(mark.version())));
+        .forEach((member, mark) ->
+            state.addPending(
+                PendingMark.newBuilder().setMember(member).setVersion(mark.version())));
     return state;
   }
 }

@@ -304,12 +304,11 @@ abstract class ChangeOperation extends RequestOperation {
       // Earlier changes of this batch may have used up the inodes.
       checkInode(agent);
     }
-    take(
-        taken -> {
-          if (context.hasSize()) {
-            taken.startsFrom(context.getSize());
-          }
-        });
+    take(taken -> {
+      if (context.hasSize()) {
+        taken.startsFrom(context.getSize());
+      }
+    });
     Reply done = view.mode() == MemberMode.RW ? count(object) : Replies.OK;
     if (birth == null) {
       cutBlocks.mend(agent, object);

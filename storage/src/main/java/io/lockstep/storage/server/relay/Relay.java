@@ -158,11 +158,10 @@ public final class Relay {
       handler.onRequest(
           StagedWrite.unwrap(request),
           bytes,
-          responder.through(
-              (reply, none) -> {
-                staged.onWritten(key, taken);
-                responder.reply(reply, none);
-              }));
+          responder.through((reply, none) -> {
+            staged.onWritten(key, taken);
+            responder.reply(reply, none);
+          }));
     }
   }
 

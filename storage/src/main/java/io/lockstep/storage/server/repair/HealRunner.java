@@ -307,31 +307,26 @@ public final class HealRunner implements RepairSteps.Machine {
 
   private void listOwn(HealEffect.ListOwn effect) {
     boolean tellsHighest = needsHighest(view.member());
-    context.onIo(
-        () -> {
-          Listings.OwnPage page = new Listings.OwnPage(List.of(), true);
-          ErrorCode code = ErrorCode.OK;
-          try {
-            if (tellsHighest) {
-              long highest = context.db().highestInode(replica.set);
-              context.toControl(() -> healer.onHighest(view.member(), highest));
-            }
-            page = listings.own(replica.set, effect.cursor(), effect.all());
-          } catch (IOException e) {
-            code = ErrorCode.IO_ERROR;
-          } catch (Outcome e) {
-            code = e.code();
-          }
-          ErrorCode outcome = code;
-          Listings.OwnPage found = page;
-          context.toControl(
-              () ->
-                  ifRunning(
-                      () ->
-                          run(
-                              healer.onOwnListed(
-                                  effect.sweep(), outcome, found.objects(), found.end()))));
-        });
+    context.onIo(() -> {
+      Listings.OwnPage page = new Listings.OwnPage(List.of(), true);
+      ErrorCode code = ErrorCode.OK;
+      try {
+        if (tellsHighest) {
+          long highest = context.db().highestInode(replica.set);
+          context.toControl(() -> healer.onHighest(view.member(), highest));
+        }
+        page = listings.own(replica.set, effect.cursor(), effect.all());
+      } catch (IOException e) {
+        code = ErrorCode.IO_ERROR;
+      } catch (Outcome e) {
+        code = e.code();
+      }
+      ErrorCode outcome = code;
+      Listings.OwnPage found = page;
+      context.toControl(() ->
+          ifRunning(() ->
+              run(healer.onOwnListed(effect.sweep(), outcome, found.objects(), found.end()))));
+    });
   }
 
   private void report() {

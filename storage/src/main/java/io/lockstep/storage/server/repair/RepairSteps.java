@@ -454,11 +454,10 @@ final class RepairSteps {
               owner(effect.task()),
               effect,
               (code, sums) ->
-                  context.toControl(
-                      () -> {
-                        local = sums;
-                        onHalf(code);
-                      })));
+                  context.toControl(() -> {
+                    local = sums;
+                    onHalf(code);
+                  })));
     }
 
     private void onHalf(ErrorCode code) {
@@ -482,11 +481,10 @@ final class RepairSteps {
               Payload.EMPTY,
               dirty,
               marked ->
-                  context.toControl(
-                      () -> {
-                        failure = marked;
-                        end();
-                      })));
+                  context.toControl(() -> {
+                    failure = marked;
+                    end();
+                  })));
     }
 
     private void end() {

@@ -338,17 +338,16 @@ public final class Scrubber {
   private void page(long cursor) {
     Replica replica = running.replica();
     boolean accepted =
-        context.onIo(
-            () -> {
-              ListMarksReply found = null;
-              try {
-                found = listings.all(replica.set, cursor, PAGE_ENTRIES);
-              } catch (IOException | Outcome e) {
-                LOG.warn("scrub of set {}: {}", Long.toHexString(replica.set), e.getMessage());
-              }
-              ListMarksReply page = found;
-              context.toControl(() -> onPage(page));
-            });
+        context.onIo(() -> {
+          ListMarksReply found = null;
+          try {
+            found = listings.all(replica.set, cursor, PAGE_ENTRIES);
+          } catch (IOException | Outcome e) {
+            LOG.warn("scrub of set {}: {}", Long.toHexString(replica.set), e.getMessage());
+          }
+          ListMarksReply page = found;
+          context.toControl(() -> onPage(page));
+        });
     if (!accepted) {
       end(false);
     }

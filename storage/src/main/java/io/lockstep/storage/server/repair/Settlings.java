@@ -84,14 +84,13 @@ public final class Settlings {
 
     @Override
     public void reply(Reply reply, Payload payload) {
-      context.toControl(
-          () -> {
-            running.remove(request);
-            if (waiting == null) {
-              keep(new Untold(request, reply));
-            }
-            answer(reply, 0);
-          });
+      context.toControl(() -> {
+        running.remove(request);
+        if (waiting == null) {
+          keep(new Untold(request, reply));
+        }
+        answer(reply, 0);
+      });
     }
 
     @Override

@@ -51,21 +51,20 @@ public final class StaleMarks {
   }
 
   private void clean(Replica replica, Replica.View view, long cursor) {
-    context.onIo(
-        () -> {
-          List<Stale> stale = new ArrayList<>();
-          try {
-            list(replica, view, cursor, stale);
-          } catch (IOException | Outcome e) {
-            LOG.warn("set {}: old marks stay: {}", Long.toHexString(replica.set), e.toString());
-          }
-          stale.forEach(
-              mark -> context.disk(mark.inode()).resume(new Clear(replica, view.epoch(), mark)));
-          if (stale.size() >= PAGE_MARKS) {
-            long last = stale.get(stale.size() - 1).inode();
-            EpochBarrier.run(context, disk -> {}, () -> cleanNext(replica, last));
-          }
-        });
+    context.onIo(() -> {
+      List<Stale> stale = new ArrayList<>();
+      try {
+        list(replica, view, cursor, stale);
+      } catch (IOException | Outcome e) {
+        LOG.warn("set {}: old marks stay: {}", Long.toHexString(replica.set), e.toString());
+      }
+      stale.forEach(
+          mark -> context.disk(mark.inode()).resume(new Clear(replica, view.epoch(), mark)));
+      if (stale.size() >= PAGE_MARKS) {
+        long last = stale.get(stale.size() - 1).inode();
+        EpochBarrier.run(context, disk -> {}, () -> cleanNext(replica, last));
+      }
+    });
   }
 
   private void cleanNext(Replica replica, long cursor) {

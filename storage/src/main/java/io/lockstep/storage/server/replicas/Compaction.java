@@ -175,17 +175,16 @@ final class Compaction {
 
   /** A failure ends the work on this family until its next snapshot, or the next start. */
   private void onIo(Blocking work, Runnable then) {
-    context.onIo(
-        () -> {
-          try {
-            work.run();
-            context.toControl(then);
-          } catch (IOException | Outcome e) {
-            String reason = e instanceof IOException io ? IoReason.withFile(io) : e.getMessage();
-            LOG.warn("layers {} stay scattered for now: {}", family, reason);
-            context.toControl(() -> end(Scatter.END));
-          }
-        });
+    context.onIo(() -> {
+      try {
+        work.run();
+        context.toControl(then);
+      } catch (IOException | Outcome e) {
+        String reason = e instanceof IOException io ? IoReason.withFile(io) : e.getMessage();
+        LOG.warn("layers {} stay scattered for now: {}", family, reason);
+        context.toControl(() -> end(Scatter.END));
+      }
+    });
   }
 
   private void end(long from) {

@@ -60,16 +60,15 @@ public final class QuarantineKeeper {
   /** Deletes what was put aside long enough ago. Called every hour. */
   public void onHour() {
     long hours = TimeUnit.NANOSECONDS.toHours(context.options().upkeep().quarantineNs());
-    context.onIo(
-        () -> {
-          try {
-            for (String deleted : context.directories().quarantine().onHour(hours)) {
-              LOG.info("deleted from quarantine: {}", deleted);
-            }
-          } catch (IOException e) {
-            LOG.warn("the quarantine cannot be emptied: {}", e.toString());
-          }
-        });
+    context.onIo(() -> {
+      try {
+        for (String deleted : context.directories().quarantine().onHour(hours)) {
+          LOG.info("deleted from quarantine: {}", deleted);
+        }
+      } catch (IOException e) {
+        LOG.warn("the quarantine cannot be emptied: {}", e.toString());
+      }
+    });
   }
 
   /** Answers what is in quarantine, and why. Runs on an I/O thread. */

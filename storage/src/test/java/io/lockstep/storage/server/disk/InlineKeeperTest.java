@@ -314,16 +314,15 @@ class InlineKeeperTest {
       throws IOException {
     String root = Files.createTempDirectory(data.root(), "mutant").toString();
     Patch.of("io.lockstep.storage." + type, piece, replacement)
-        .assertCaughtBy(
-            () -> {
-              InlineKeeperTest test = new InlineKeeperTest();
-              test.open(Path.of(root));
-              try {
-                scene.run(test);
-              } finally {
-                test.close();
-              }
-            });
+        .assertCaughtBy(() -> {
+          InlineKeeperTest test = new InlineKeeperTest();
+          test.open(Path.of(root));
+          try {
+            scene.run(test);
+          } finally {
+            test.close();
+          }
+        });
   }
 
   @Test

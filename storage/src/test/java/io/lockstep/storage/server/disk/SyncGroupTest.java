@@ -22,12 +22,11 @@ class SyncGroupTest {
 
   @BeforeEach
   void useTheDisk() {
-    group.use(
-        () -> {
-          if (failing) {
-            throw new IOException("Input/output error");
-          }
-        });
+    group.use(() -> {
+      if (failing) {
+        throw new IOException("Input/output error");
+      }
+    });
   }
 
   private void add(int count) {

@@ -111,15 +111,13 @@ public final class Diagnosis {
   private static List<Finding> foreign(ClusterStatusReply status) {
     return status.getForeignDaemonsList().stream()
         .filter(row -> row.getRefusedMsAgo() < DaemonWarnings.RECENT_MS)
-        .map(
-            row ->
-                new Finding(
-                    "storage daemon " + Words.shortId(row.getDaemon()),
-                    "was refused " + Age.text(row.getRefusedMsAgo()) + " ago",
-                    String.format(
-                        "its directory belongs to cluster %016x, not to this one",
-                        row.getCluster()),
-                    "start it with the masters of that cluster, or with an empty directory"))
+        .map(row ->
+            new Finding(
+                "storage daemon " + Words.shortId(row.getDaemon()),
+                "was refused " + Age.text(row.getRefusedMsAgo()) + " ago",
+                String.format(
+                    "its directory belongs to cluster %016x, not to this one", row.getCluster()),
+                "start it with the masters of that cluster, or with an empty directory"))
         .toList();
   }
 
@@ -292,17 +290,16 @@ public final class Diagnosis {
     return moves.stream()
         .filter(move -> move.getSuccessor().isEmpty() && !move.getWaitsFor().isEmpty())
         .filter(move -> named.add(List.of(move.getVolume(), move.getName())))
-        .map(
-            move ->
-                new Finding(
-                    "volume " + move.getVolume(),
-                    move.getName().isEmpty()
-                        ? "has a replica too few"
-                        : "cannot leave " + move.getName(),
-                    RepairViews.waitsFor(move),
-                    RepairViews.lacksRoom(move)
-                        ? Remedies.forNoRoom(status, move) + wayBack(status, move)
-                        : NextStep.BY_ITSELF))
+        .map(move ->
+            new Finding(
+                "volume " + move.getVolume(),
+                move.getName().isEmpty()
+                    ? "has a replica too few"
+                    : "cannot leave " + move.getName(),
+                RepairViews.waitsFor(move),
+                RepairViews.lacksRoom(move)
+                    ? Remedies.forNoRoom(status, move) + wayBack(status, move)
+                    : NextStep.BY_ITSELF))
         .toList();
   }
 
@@ -441,18 +438,17 @@ public final class Diagnosis {
       LongFunction<String> file) {
     return rows.stream()
         .filter(row -> row.getAgeMs() > LONG_MS)
-        .map(
-            row ->
-                new Finding(
-                    "process " + row.getPid(),
-                    String.format(
-                        "has waited %s in %s: %s of %s",
-                        Age.text(row.getAgeMs()),
-                        mountPoint,
-                        row.getKind(),
-                        file.apply(row.getInode())),
-                    why(row, lockd),
-                    "mend what else is named here; the log of the mount says where it waits"))
+        .map(row ->
+            new Finding(
+                "process " + row.getPid(),
+                String.format(
+                    "has waited %s in %s: %s of %s",
+                    Age.text(row.getAgeMs()),
+                    mountPoint,
+                    row.getKind(),
+                    file.apply(row.getInode())),
+                why(row, lockd),
+                "mend what else is named here; the log of the mount says where it waits"))
         .toList();
   }
 

@@ -168,11 +168,10 @@ public final class Examination {
 
   /** As {@link #add}, but an earlier finding that only waits gets the next step of this one. */
   private void addRemedy(Finding finding) {
-    found.replaceAll(
-        other ->
-            other.about().equals(finding.about()) && other.next().equals(NextStep.BY_ITSELF)
-                ? new Finding(other.about(), other.state(), other.why(), finding.next())
-                : other);
+    found.replaceAll(other ->
+        other.about().equals(finding.about()) && other.next().equals(NextStep.BY_ITSELF)
+            ? new Finding(other.about(), other.state(), other.why(), finding.next())
+            : other);
     add(finding);
   }
 
@@ -230,9 +229,8 @@ public final class Examination {
       Map<ReadyFile, ListOperationsReply> local,
       ListLeasesReply lockd,
       LongFunction<String> files) {
-    local.forEach(
-        (mount, reply) ->
-            found.addAll(Diagnosis.operations(mount.address(), reply.getRowsList(), lockd, files)));
+    local.forEach((mount, reply) ->
+        found.addAll(Diagnosis.operations(mount.address(), reply.getRowsList(), lockd, files)));
   }
 
   /** Names inodes by their paths. */

@@ -29,13 +29,12 @@ final class FstabMounts {
         .filter(line -> line.matches() && !ON_DEMAND.matcher(String.valueOf(line.group(2))).find())
         .map(line -> MountPath.of(Path.of(MountTable.unescape(line.group(1)))))
         .filter(directory -> mounts.ofLockstepOn(directory).isEmpty())
-        .map(
-            directory ->
-                new Finding(
-                    "the mount on " + directory,
-                    "is missing",
-                    fstab + " has it, so programs may save to the local disk there",
-                    "as root: mount " + Shell.quote(directory)))
+        .map(directory ->
+            new Finding(
+                "the mount on " + directory,
+                "is missing",
+                fstab + " has it, so programs may save to the local disk there",
+                "as root: mount " + Shell.quote(directory)))
         .toList();
   }
 }

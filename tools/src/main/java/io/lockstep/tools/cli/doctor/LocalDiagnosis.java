@@ -329,16 +329,14 @@ public final class LocalDiagnosis {
   /** Mounts with {@code -o handover} that would not outlive their process. */
   public static List<Finding> keepers(List<ReadyFile> mounts) {
     return mounts.stream()
-        .filter(
-            mount ->
-                mount.keeper() != null && mount.liveKeeper().isEmpty() && mount.process().isAlive())
-        .map(
-            mount ->
-                new Finding(
-                    "the mount on " + mount.address(),
-                    "has no keeper, and would not outlive its process",
-                    "its keeper was killed, and the mount has not started another one yet",
-                    "repeat this command in some seconds; if it stays so, the log of the mount says why"))
+        .filter(mount ->
+            mount.keeper() != null && mount.liveKeeper().isEmpty() && mount.process().isAlive())
+        .map(mount ->
+            new Finding(
+                "the mount on " + mount.address(),
+                "has no keeper, and would not outlive its process",
+                "its keeper was killed, and the mount has not started another one yet",
+                "repeat this command in some seconds; if it stays so, the log of the mount says why"))
         .toList();
   }
 }

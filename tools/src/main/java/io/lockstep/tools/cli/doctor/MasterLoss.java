@@ -19,10 +19,9 @@ final class MasterLoss {
     return silent(masters).stream()
         .filter(name -> MasterViews.named(name).equals(finding.about()))
         .findAny()
-        .map(
-            name ->
-                finding.unlessLost(
-                    List.of(name), ": lockstep master remove " + Shell.quote(name) + cluster))
+        .map(name ->
+            finding.unlessLost(
+                List.of(name), ": lockstep master remove " + Shell.quote(name) + cluster))
         .orElse(finding);
   }
 

@@ -22,13 +22,12 @@ final class OldLogFindings {
     return MasterStates.ask(connection, masters).stream()
         .map(MasterStates.MasterState::self)
         .filter(self -> !self.getOldLog().isEmpty())
-        .map(
-            self ->
-                new Finding(
-                    MasterViews.named(self.getSelf()),
-                    "waits for a master with a newer log",
-                    self.getOldLog(),
-                    "start the other masters first; if they run, mend the network between them and this one"))
+        .map(self ->
+            new Finding(
+                MasterViews.named(self.getSelf()),
+                "waits for a master with a newer log",
+                self.getOldLog(),
+                "start the other masters first; if they run, mend the network between them and this one"))
         .toList();
   }
 }

@@ -99,13 +99,12 @@ final class RestoreFindings {
         awaited.stream()
             .filter(AwaitedDaemon::getDispensable)
             .findFirst()
-            .map(
-                row ->
-                    "; if "
-                        + row.getName()
-                        + " is lost for good, go on without the writes that only it has: lockstep storage remove --gone "
-                        + Shell.quote(row.getName())
-                        + cluster)
+            .map(row ->
+                "; if "
+                    + row.getName()
+                    + " is lost for good, go on without the writes that only it has: lockstep storage remove --gone "
+                    + Shell.quote(row.getName())
+                    + cluster)
             .orElse("");
     return new Finding(
         "volume " + volume.getName(),

@@ -57,10 +57,9 @@ public final class ToolNotes {
     return directories()
         .filter(mount -> values(config, "PRUNEPATHS").noneMatch(path -> isIn(mount, path)))
         .findFirst()
-        .map(
-            mount ->
-                "updatedb lists all of %s every night: add %s to PRUNEFS in /etc/updatedb.conf"
-                    .formatted(mount, MountTable.LOCKSTEP));
+        .map(mount ->
+            "updatedb lists all of %s every night: add %s to PRUNEFS in /etc/updatedb.conf"
+                .formatted(mount, MountTable.LOCKSTEP));
   }
 
   private static Stream<String> values(String config, String variable) {
@@ -85,12 +84,11 @@ public final class ToolNotes {
     return mounts.stream()
         .filter(mount -> unshared.contains(String.valueOf(mount.parent())))
         .findFirst()
-        .map(
-            mount ->
-                "running containers would not see a new mount on "
-                    + mount.directory()
-                    + ", because the mount above it is not shared"
-                    + MANUAL);
+        .map(mount ->
+            "running containers would not see a new mount on "
+                + mount.directory()
+                + ", because the mount above it is not shared"
+                + MANUAL);
   }
 
   private Optional<String> libvirt() {
@@ -102,13 +100,12 @@ public final class ToolNotes {
         .map(found -> found.group(1))
         .filter(this::isOnMount)
         .findFirst()
-        .map(
-            disk ->
-                "libvirt takes "
-                    + disk
-                    + " for a local file: it refuses a live migration, and changes the file's"
-                    + " owner after a forced one"
-                    + MANUAL);
+        .map(disk ->
+            "libvirt takes "
+                + disk
+                + " for a local file: it refuses a live migration, and changes the file's"
+                + " owner after a forced one"
+                + MANUAL);
   }
 
   private Optional<String> ganesha() {
@@ -122,13 +119,12 @@ public final class ToolNotes {
         .map(found -> found.group(1))
         .filter(this::isOnMount)
         .findFirst()
-        .map(
-            path ->
-                "NFS clients of "
-                    + path
-                    + " can get ESTALE when it is mounted again, because ganesha's export lacks"
-                    + " fsid_type = Major64"
-                    + MANUAL);
+        .map(path ->
+            "NFS clients of "
+                + path
+                + " can get ESTALE when it is mounted again, because ganesha's export lacks"
+                + " fsid_type = Major64"
+                + MANUAL);
   }
 
   private Stream<String> directories() {

@@ -82,13 +82,12 @@ public final class VersionGaps {
     Running newest = all.stream().max(order).orElse(null);
     return all.stream()
         .filter(each -> !each.sources().equals(newest.sources()))
-        .map(
-            each ->
-                new Finding(
-                    each.name,
-                    "runs version " + each.version,
-                    "an upgrade is not finished: " + newest.name + " runs " + newest.version,
-                    each.upgrade))
+        .map(each ->
+            new Finding(
+                each.name,
+                "runs version " + each.version,
+                "an upgrade is not finished: " + newest.name + " runs " + newest.version,
+                each.upgrade))
         .toList();
   }
 }

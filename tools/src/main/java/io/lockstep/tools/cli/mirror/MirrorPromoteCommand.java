@@ -179,19 +179,17 @@ final class MirrorPromoteCommand implements Callable<Integer> {
     }
     Instant until =
         PastTime.parse(at, ZonedDateTime.now(ZoneId.systemDefault()))
-            .orElseThrow(
-                () ->
-                    UserError.misuse(
-                        "--at is \"%s\", expected the name of a copy, or a past time like 14:00, yesterday or '2h ago'",
-                        at));
+            .orElseThrow(() ->
+                UserError.misuse(
+                    "--at is \"%s\", expected the name of a copy, or a past time like 14:00, yesterday or '2h ago'",
+                    at));
     return copies.stream()
         .map(row -> row.getPair().getTakenMs())
         .filter(takenMs -> takenMs <= until.toEpochMilli())
         .max(Comparator.naturalOrder())
-        .orElseThrow(
-            () ->
-                UserError.failed(
-                    "no copy is as old as %s, so nothing was changed (lockstep snapshot list %s shows what there is)",
-                    Words.time(until.toEpochMilli()), mirror.name()));
+        .orElseThrow(() ->
+            UserError.failed(
+                "no copy is as old as %s, so nothing was changed (lockstep snapshot list %s shows what there is)",
+                Words.time(until.toEpochMilli()), mirror.name()));
   }
 }

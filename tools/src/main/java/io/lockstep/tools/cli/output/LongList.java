@@ -1,15 +1,13 @@
 package io.lockstep.tools.cli.output;
 
-import tools.jackson.core.StreamWriteFeature;
 import io.lockstep.tools.records.Json;
-import tools.jackson.databind.SequenceWriter;
-import tools.jackson.databind.SerializationFeature;
-import java.io.IOException;
 import java.io.PrintWriter;
-import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.StreamWriteFeature;
+import tools.jackson.databind.SequenceWriter;
+import tools.jackson.databind.SerializationFeature;
 
 /**
  * Prints a list that may not fit into memory, part by part, as one table or one JSON array. If the

@@ -1,8 +1,6 @@
 package io.lockstep.tools.cli.output;
 
-import tools.jackson.core.JacksonException;
 import io.lockstep.tools.records.Json;
-import tools.jackson.databind.SerializationFeature;
 import java.io.PrintWriter;
 import java.util.LinkedHashMap;
 import java.util.List;

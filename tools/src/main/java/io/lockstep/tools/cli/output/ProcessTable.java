@@ -26,16 +26,15 @@ public final class ProcessTable {
       output.out().flush();
       rows.stream()
           .filter(row -> row.why() != null)
-          .forEach(
-              row ->
-                  output
-                      .err()
-                      .println(
-                          Words.oneLine(
-                              row.role()
-                                  + " has ended: "
-                                  + row.why()
-                                  + "; first see: lockstep doctor")));
+          .forEach(row ->
+              output
+                  .err()
+                  .println(
+                      Words.oneLine(
+                          row.role()
+                              + " has ended: "
+                              + row.why()
+                              + "; first see: lockstep doctor")));
       output.err().flush();
     }
     return next.isEmpty() ? 0 : ExitCodes.FAILED;

@@ -4,7 +4,8 @@ import java.io.PrintWriter;
 import java.util.function.Consumer;
 
 /**
- * Tells whether output goes to a terminal. Only the launcher can find out for each stream. Immutable.
+ * Tells whether output goes to a terminal. Only the launcher can find out for each stream.
+ * Immutable.
  */
 public final class Terminal {
   private Terminal() {}

@@ -40,11 +40,9 @@ public record ExistingMount(MountSettings asked) {
         MountRecord.live(state).stream()
             .filter(each -> process.equals(Optional.of(each.process())))
             .findFirst()
-            .orElseThrow(
-                () ->
-                    UserError.failed(
-                        "the mount on %s is another user's, or is just starting; %s",
-                        directory, next));
+            .orElseThrow(() ->
+                UserError.failed(
+                    "the mount on %s is another user's, or is just starting; %s", directory, next));
     Differences differences = compare(mount.mountArguments());
     differences.compare(
         "its cluster", "%016x".formatted(mount.mount().cluster()), "%016x".formatted(cluster()));

@@ -82,10 +82,9 @@ public record UndoableRevert(
   private SnapshotRow check(ClusterStatusReply status, List<SnapshotRow> all) throws UserError {
     SnapshotRow goal =
         all.stream()
-            .filter(
-                row ->
-                    row.getName().equals(target)
-                        && Set.of("READY", "RESTORED").contains(row.getState()))
+            .filter(row ->
+                row.getName().equals(target)
+                    && Set.of("READY", "RESTORED").contains(row.getState()))
             .findFirst()
             .orElseThrow(() -> UserError.failed("there is no snapshot named '%s'", target));
     if (goal.getState().equals("RESTORED")) {

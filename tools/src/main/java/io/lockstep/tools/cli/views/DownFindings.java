@@ -17,14 +17,13 @@ public final class DownFindings {
     LastCopies last = LastCopies.of(status);
     return status.getDaemonsList().stream()
         .filter(DaemonRow::hasDown)
-        .map(
-            row ->
-                daemon(
-                    Words.name(row.getName(), row.getDaemon()),
-                    ProcessState.DEAD,
-                    DownView.of(row.getDown()),
-                    Remedies.on(row.getMachine(), status.getLeader()).inClass(row.getDiskClass()),
-                    last))
+        .map(row ->
+            daemon(
+                Words.name(row.getName(), row.getDaemon()),
+                ProcessState.DEAD,
+                DownView.of(row.getDown()),
+                Remedies.on(row.getMachine(), status.getLeader()).inClass(row.getDiskClass()),
+                last))
         .toList();
   }
 

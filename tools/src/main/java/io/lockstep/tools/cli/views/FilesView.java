@@ -93,9 +93,8 @@ public record FilesView(
     Set<Long> reporting = Set.copyOf(files.getReportingList());
     List<String> missing =
         sessions.stream()
-            .filter(
-                row ->
-                    reply.containsRows(row.getSession()) && !reporting.contains(row.getSession()))
+            .filter(row ->
+                reply.containsRows(row.getSession()) && !reporting.contains(row.getSession()))
             .map(row -> Mount.of(row).text())
             .toList();
     return new FilesView(

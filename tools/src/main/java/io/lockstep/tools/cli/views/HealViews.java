@@ -100,12 +100,11 @@ public final class HealViews {
     boolean clean =
         members.stream()
             .filter(m -> m.stalled() || !m.state().equals(MOVING))
-            .allMatch(
-                m ->
-                    m.mode().equals("RW")
-                        && m.state().equals(CLEAN)
-                        && (m.pending() == 0 || moving.contains(m.set()))
-                        && !m.stalled());
+            .allMatch(m ->
+                m.mode().equals("RW")
+                    && m.state().equals(CLEAN)
+                    && (m.pending() == 0 || moving.contains(m.set()))
+                    && !m.stalled());
     return new HealView(clean, bytesPerSecond(status), members);
   }
 

@@ -23,16 +23,15 @@ public record MountReport(String host, long pid, String mountPoint, Activity tol
   /** Without a master. */
   public static List<MountReport> of(Map<ReadyFile, ListOperationsReply> local) {
     List<MountReport> reports = new ArrayList<>();
-    local.forEach(
-        (mount, reply) -> {
-          Activity.Builder told = Activity.newBuilder().addAllLostFiles(reply.getLostFilesList());
-          if (reply.hasWaiting()) {
-            told.setWaiting(reply.getWaiting());
-          }
-          reports.add(
-              new MountReport(
-                  MountRecord.hostName(), mount.process().pid(), mount.address(), told.build()));
-        });
+    local.forEach((mount, reply) -> {
+      Activity.Builder told = Activity.newBuilder().addAllLostFiles(reply.getLostFilesList());
+      if (reply.hasWaiting()) {
+        told.setWaiting(reply.getWaiting());
+      }
+      reports.add(
+          new MountReport(
+              MountRecord.hostName(), mount.process().pid(), mount.address(), told.build()));
+    });
     return reports;
   }
 
@@ -43,9 +42,8 @@ public record MountReport(String host, long pid, String mountPoint, Activity tol
       ClusterStatusReply status) {
     List<SessionRow> others =
         status.getSessionsList().stream()
-            .filter(
-                session ->
-                    local.keySet().stream().noneMatch(mount -> MountViews.isOf(mount, session)))
+            .filter(session ->
+                local.keySet().stream().noneMatch(mount -> MountViews.isOf(mount, session)))
             .toList();
     Map<Long, Activity> told = others.isEmpty() ? Map.of() : activity(connection);
     List<MountReport> reports = new ArrayList<>(of(local));

@@ -91,12 +91,11 @@ public final class MountWaits {
       }
     }
     Map<ReadyFile, ListOperationsReply> answers = new LinkedHashMap<>();
-    asked.forEach(
-        (mount, reply) -> {
-          if (reply.join().hasListOperations()) {
-            answers.put(mount, reply.join().getListOperations());
-          }
-        });
+    asked.forEach((mount, reply) -> {
+      if (reply.join().hasListOperations()) {
+        answers.put(mount, reply.join().getListOperations());
+      }
+    });
     return answers;
   }
 
@@ -116,10 +115,8 @@ public final class MountWaits {
   public static List<WaitView> waiting(List<MountReport> mounts) {
     return mounts.stream()
         .filter(mount -> mount.told().hasWaiting())
-        .map(
-            mount ->
-                WaitView.of(
-                    mount.host(), mount.pid(), mount.mountPoint(), mount.told().getWaiting()))
+        .map(mount ->
+            WaitView.of(mount.host(), mount.pid(), mount.mountPoint(), mount.told().getWaiting()))
         .toList();
   }
 }

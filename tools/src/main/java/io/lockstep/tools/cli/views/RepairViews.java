@@ -150,13 +150,12 @@ public final class RepairViews {
         .filter(row -> !row.getAlive() && row.getName().equals(finding.about()))
         .filter(row -> all.getRepairAfterMs() > 0)
         .findAny()
-        .map(
-            row ->
-                new DaemonLoss(status, row)
-                    .addTo(
-                        finding.because(finding.why() + "; " + outlook(row, status, all)),
-                        all.getMovesList().stream().filter(RepairViews::lacksRoom).toList(),
-                        cluster))
+        .map(row ->
+            new DaemonLoss(status, row)
+                .addTo(
+                    finding.because(finding.why() + "; " + outlook(row, status, all)),
+                    all.getMovesList().stream().filter(RepairViews::lacksRoom).toList(),
+                    cluster))
         .orElse(finding);
   }
 

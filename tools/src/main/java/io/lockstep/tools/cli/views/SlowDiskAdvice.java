@@ -51,19 +51,16 @@ record SlowDiskAdvice(ClusterStatusReply status, DaemonRow slow) {
   private boolean hasRoomElsewhere() {
     Map<Long, Long> sizes = new HashMap<>();
     slow.getReplicasList()
-        .forEach(
-            row ->
-                sizes.put(
-                    row.getSet(),
-                    row.getAllocatedBytes() > 0 ? row.getAllocatedBytes() : row.getBytes()));
+        .forEach(row ->
+            sizes.put(
+                row.getSet(),
+                row.getAllocatedBytes() > 0 ? row.getAllocatedBytes() : row.getBytes()));
     Map<ByteString, Long> room = new HashMap<>();
     status
         .getDaemonsList()
-        .forEach(
-            row ->
-                room.put(
-                    row.getDaemon(),
-                    row.getFreeBytes() - Thresholds.lowBytes(row.getCapacityBytes())));
+        .forEach(row ->
+            room.put(
+                row.getDaemon(), row.getFreeBytes() - Thresholds.lowBytes(row.getCapacityBytes())));
     for (VolumeRow volume : status.getVolumesList()) {
       for (SetConfigMessage set : volume.getSetsList()) {
         Long bytes = sizes.get(set.getSet());
@@ -82,9 +79,8 @@ record SlowDiskAdvice(ClusterStatusReply status, DaemonRow slow) {
     List<ByteString> members = set.getMembersList().stream().map(MemberMessage::getDaemon).toList();
     List<String> taken =
         status.getDaemonsList().stream()
-            .filter(
-                row ->
-                    members.contains(row.getDaemon()) && !row.getDaemon().equals(slow.getDaemon()))
+            .filter(row ->
+                members.contains(row.getDaemon()) && !row.getDaemon().equals(slow.getDaemon()))
             .map(DaemonRow::getMachine)
             .filter(machine -> !machine.isEmpty())
             .toList();

@@ -129,14 +129,13 @@ public record SpaceView(
 
   private static List<OwnerSpace> owners(List<Owner> owners, Map<Long, String> names) {
     return owners.stream()
-        .map(
-            owner ->
-                new OwnerSpace(
-                    Integer.toUnsignedLong(owner.getId()),
-                    names.get(Integer.toUnsignedLong(owner.getId())),
-                    owner.getBytes(),
-                    owner.getFiles(),
-                    owner.hasGrowth() ? growth(owner.getGrowth()) : null))
+        .map(owner ->
+            new OwnerSpace(
+                Integer.toUnsignedLong(owner.getId()),
+                names.get(Integer.toUnsignedLong(owner.getId())),
+                owner.getBytes(),
+                owner.getFiles(),
+                owner.hasGrowth() ? growth(owner.getGrowth()) : null))
         .toList();
   }
 

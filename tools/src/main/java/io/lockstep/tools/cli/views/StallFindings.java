@@ -65,14 +65,13 @@ public final class StallFindings {
       String name = Words.name(daemon.getName(), daemon.getDaemon());
       incomplete(daemon).forEach(replica -> found.add(missing(name, replica, file)));
       heals(daemon)
-          .forEach(
-              stall ->
-                  found.add(
-                      new Finding(
-                          name,
-                          "cannot heal " + subject(status, stall, file),
-                          why(stall),
-                          NEXT + "The log of " + name + " says more")));
+          .forEach(stall ->
+              found.add(
+                  new Finding(
+                      name,
+                      "cannot heal " + subject(status, stall, file),
+                      why(stall),
+                      NEXT + "The log of " + name + " says more")));
     }
     for (StallRow stall : status.getSettleStallsList()) {
       found.add(

@@ -19,13 +19,12 @@ public final class SurplusViews {
   static List<String> lines(ListMovesReply all) {
     List<String> lines = new ArrayList<>();
     byVolume(all)
-        .forEach(
-            (volume, sets) ->
-                lines.add(
-                    "volume "
-                        + volume
-                        + " keeps its surplus replicas until a scrub has found the others whole: "
-                        + obstacle(sets).orElse(left(sets) + " left to read")));
+        .forEach((volume, sets) ->
+            lines.add(
+                "volume "
+                    + volume
+                    + " keeps its surplus replicas until a scrub has found the others whole: "
+                    + obstacle(sets).orElse(left(sets) + " left to read")));
     return lines;
   }
 
@@ -33,19 +32,17 @@ public final class SurplusViews {
   public static List<Finding> findings(ListMovesReply all, String cluster) {
     List<Finding> found = new ArrayList<>();
     byVolume(all)
-        .forEach(
-            (volume, sets) ->
-                obstacle(sets)
-                    .ifPresent(
-                        why ->
-                            found.add(
-                                new Finding(
-                                    "volume " + volume,
-                                    "keeps its surplus replicas",
-                                    why,
-                                    "mend what is named above, and then: lockstep scrub "
-                                        + volume
-                                        + cluster))));
+        .forEach((volume, sets) ->
+            obstacle(sets)
+                .ifPresent(why ->
+                    found.add(
+                        new Finding(
+                            "volume " + volume,
+                            "keeps its surplus replicas",
+                            why,
+                            "mend what is named above, and then: lockstep scrub "
+                                + volume
+                                + cluster))));
     return found;
   }
 

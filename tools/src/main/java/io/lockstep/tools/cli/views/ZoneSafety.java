@@ -96,26 +96,23 @@ public record ZoneSafety(boolean mayFail, String sentence) {
             .map(each -> zonesOf(each, daemons))
             .toList();
     return zones.stream()
-        .filter(
-            zone ->
-                2 * working.stream().filter(its -> !its.contains(zone)).count() <= voters.size())
+        .filter(zone ->
+            2 * working.stream().filter(its -> !its.contains(zone)).count() <= voters.size())
         .findFirst()
-        .map(
-            zone ->
-                "Without zone "
-                    + zone
-                    + ", too few masters would be left: run one in each of three zones.");
+        .map(zone ->
+            "Without zone "
+                + zone
+                + ", too few masters would be left: run one in each of three zones.");
   }
 
   /** A master has the name of its machine, or else the host of its disks. */
   private static Set<String> zonesOf(MasterView master, List<DaemonView> daemons) {
     boolean named = daemons.stream().anyMatch(each -> each.machine().equals(master.master()));
     return daemons.stream()
-        .filter(
-            each ->
-                named
-                    ? each.machine().equals(master.master())
-                    : host(each.address()).equals(host(master.address())))
+        .filter(each ->
+            named
+                ? each.machine().equals(master.master())
+                : host(each.address()).equals(host(master.address())))
         .map(DaemonView::zone)
         .collect(Collectors.toSet());
   }

@@ -123,10 +123,8 @@ class FollowedAdviceTest {
   @Test
   void setThatWaitsForALostMemberIsCaught() {
     Patch.of(ReplicaSetController.class, "givenUp = daemons;", "")
-        .assertCaughtBy(
-            () ->
-                new FollowedAdviceTest()
-                    .adviceLeadsToHealth(true, Fate.OFF, Fate.LOST, Fate.REBOOTED));
+        .assertCaughtBy(() ->
+            new FollowedAdviceTest().adviceLeadsToHealth(true, Fate.OFF, Fate.LOST, Fate.REBOOTED));
   }
 
   /** Only an old copy is left, and {@code accept-old} needs the end of the dead mount's session. */
@@ -139,13 +137,10 @@ class FollowedAdviceTest {
             "lead.callBacks.onRegister(");
 
     String failure =
-        deaf.assertCaughtBy(
-            () ->
-                assertDoesNotThrow(
-                    () ->
-                        new FollowedAdviceTest()
-                            .adviceLeadsToHealth(
-                                false, Fate.DISK_ROLLED_BACK, Fate.DISK_LOST, Fate.LOST)));
+        deaf.assertCaughtBy(() ->
+            assertDoesNotThrow(() ->
+                new FollowedAdviceTest()
+                    .adviceLeadsToHealth(false, Fate.DISK_ROLLED_BACK, Fate.DISK_LOST, Fate.LOST)));
 
     assertThat(failure).contains("first unmount");
   }

@@ -162,13 +162,12 @@ final class SimulatedMachines implements AutoCloseable {
   }
 
   void save(String name) {
-    onMount(
-        () -> {
-          long handle = open(name);
-          mount.vfs().files().write(handle, 0, StandardCharsets.UTF_8.encode(name), true);
-          mount.vfs().files().release(handle);
-          return "";
-        });
+    onMount(() -> {
+      long handle = open(name);
+      mount.vfs().files().write(handle, 0, StandardCharsets.UTF_8.encode(name), true);
+      mount.vfs().files().release(handle);
+      return "";
+    });
   }
 
   String read(String name) {
@@ -188,14 +187,13 @@ final class SimulatedMachines implements AutoCloseable {
   }
 
   String readInSnapshot(String file) {
-    return onMount(
-        () -> {
-          long inode = mount.vfs().options().root();
-          for (String name : List.of(".snapshots", "s", file)) {
-            inode = mount.vfs().lookup(inode, ByteString.copyFromUtf8(name)).getInode();
-          }
-          return text(mount.vfs().files().open(Caller.getDefaultInstance(), inode, OpenMode.READ));
-        });
+    return onMount(() -> {
+      long inode = mount.vfs().options().root();
+      for (String name : List.of(".snapshots", "s", file)) {
+        inode = mount.vfs().lookup(inode, ByteString.copyFromUtf8(name)).getInode();
+      }
+      return text(mount.vfs().files().open(Caller.getDefaultInstance(), inode, OpenMode.READ));
+    });
   }
 
   void killMount() {
@@ -290,13 +288,12 @@ final class SimulatedMachines implements AutoCloseable {
     String leader = cluster.masters().isLeading() ? runningMasters().get(0) : "";
     machines.stream()
         .filter(each -> each.votes)
-        .forEach(
-            each ->
-                list.addMastersBuilder()
-                    .setMaster(each.name)
-                    .setAddress(each.name)
-                    .setVotes(true)
-                    .setLeads(each.name.equals(leader)));
+        .forEach(each ->
+            list.addMastersBuilder()
+                .setMaster(each.name)
+                .setAddress(each.name)
+                .setVotes(true)
+                .setLeads(each.name.equals(leader)));
     return Reply.newBuilder().setListMasters(list).build();
   }
 
