@@ -60,12 +60,12 @@
     <!--
       Error Prone is one javac argument so that the profile `fast` can replace it. With -Werror each
       of its warnings fails the build; the checks switched off are those that mostly cry wolf here:
-      ignored Netty futures, Javadoc shape, and split/inlining/immutability advice.
+      ignored Netty futures, Javadoc shape, split/inlining/immutability advice, and calls of tests, which mutants make.
     -->
-    <lint.errorprone>-Xplugin:ErrorProne -XepExcludedPaths:.*/target/generated-.*/.* -Xep:FutureReturnValueIgnored:OFF -Xep:MissingSummary:OFF -Xep:StringSplitter:OFF -Xep:InlineMeSuggester:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:ImmutableEnumChecker:OFF</lint.errorprone>
+    <lint.errorprone>-Xplugin:ErrorProne -XepExcludedPaths:.*/target/generated-.*/.* -Xep:FutureReturnValueIgnored:OFF -Xep:MissingSummary:OFF -Xep:StringSplitter:OFF -Xep:InlineMeSuggester:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:ImmutableEnumChecker:OFF -Xep:JUnitMethodInvoked:OFF</lint.errorprone>
     <!--
       Checks that took a third of the time of all checks, and find no bug here. Three groups: for libraries that
-      Lockstep does not use, for annotations that it does not use, and slow advice on style.
+      Lockstep does not use, for annotations that it does not use, and advice on style.
     -->
     <lint.errorprone.idle>
       -Xep:ASTHelpersSuggestions:OFF -Xep:AndroidInjectionBeforeSuper:OFF -Xep:AutoValueSubclassLeaked:OFF
@@ -100,6 +100,7 @@
 
       -Xep:AlmostJavadoc:OFF -Xep:BooleanLiteral:OFF -Xep:InlineFormatString:OFF -Xep:InlineTrivialConstant:OFF
       -Xep:NonApiType:OFF -Xep:NotJavadoc:OFF -Xep:SameNameButDifferent:OFF -Xep:StringConcatToTextBlock:OFF
+      -Xep:BoxingComparator:OFF -Xep:ExposedPrivateType:OFF -Xep:ListRemoveAmbiguous:OFF -Xep:RefactorSwitch:OFF
     </lint.errorprone.idle>
 
     <test.agent/>

@@ -25,7 +25,7 @@
   <build>
     <finalName>lockstep-console</finalName>
     <plugins>
-      <!-- The libraries of the page. package.json names the same versions, for their types. -->
+      <!-- The libraries of the page, in the newest versions that Maven can fetch. package.json names the same versions, for their types. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>

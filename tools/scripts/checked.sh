@@ -14,7 +14,7 @@ passed_commits() {
   grep -sxE '[0-9a-f]{40,}' "$(checked_file)" || true
 }
 
-# Reads a pom.xml, and prints the versions and options of Error Prone and of the formatter. Profiles that switch it off do not count.
+# Reads a pom.xml, and prints the versions and options of Error Prone and of the formatter. The profile that switches it off does not count.
 check_settings() { sed -nE '/errorprone=off/d; /errorprone|error_prone|-Xep|google-java-format/p; /spotless-maven-plugin/,/<\/plugin>/p'; }
 
 # Prints the newest ancestor of HEAD that has passed, unless the settings of the checks have changed since.

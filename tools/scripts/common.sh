@@ -162,8 +162,8 @@ install_maven() {
   need "has mvn" maven; install_missing
   say "installing Maven $version into $toolchain/maven"
   (
-    work=$(mktemp -d) && cd "$work" && use_jdk || exit
-    trap 'rm -rf "$work"' EXIT
+    fetched=$(mktemp -d) && cd "$fetched" && use_jdk || exit
+    trap 'rm -rf "$fetched"' EXIT
     mvn -B -q org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
       -Dartifact="org.apache.maven:apache-maven:$version:tar.gz:bin" -DoutputDirectory=. >&2 &&
       as_root install -d "$toolchain/maven" && as_root tar -xzf ./*.tar.gz --no-same-owner --strip-components=1 -C "$toolchain/maven"

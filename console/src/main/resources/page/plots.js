@@ -109,7 +109,9 @@ function options(kind, box) {
   };
 }
 
-/** @extends {Component<{kind: Kind, points: Point[]}>} */
+/** @typedef {{kind: Kind, points: Point[]}} PlotProps */
+
+/** @extends {Component<PlotProps>} */
 class Plot extends Component {
   box = createRef();
   resizes = new ResizeObserver(([box]) => this.plot?.setSize({ width: box.contentRect.width, height: HEIGHT }));

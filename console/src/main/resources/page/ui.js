@@ -99,9 +99,14 @@ export const tile = (label, value) => el(".card.padded", el("dt", label), el("dd
  */
 
 /**
+ * @template Row
+ * @typedef {{show: (rows: Row[]) => Content}} Shown
+ */
+
+/**
  * Shows long lists in pages, with a filter.
  * @template Row
- * @extends {Component<Listing<Row> & {show: (rows: Row[]) => Content}>}
+ * @extends {Component<Listing<Row> & Shown<Row>>}
  */
 class Pager extends Component {
   state = { page: 0, filter: "" };

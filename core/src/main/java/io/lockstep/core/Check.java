@@ -1,5 +1,6 @@
 package io.lockstep.core;
 
+import com.google.errorprone.annotations.FormatMethod;
 import java.util.Locale;
 
 /**
@@ -28,6 +29,7 @@ public final class Check {
    *
    * @param format a {@link String#format} pattern that names the values found and expected
    */
+  @FormatMethod
   public static void that(boolean condition, String format, Object... values) {
     if (!condition) {
       throw new BrokenInvariant(String.format(Locale.ROOT, format, values));
@@ -35,6 +37,7 @@ public final class Check {
   }
 
   /** Makes the error for a branch that cannot be reached: {@code throw Check.unreachable(...)}. */
+  @FormatMethod
   public static BrokenInvariant unreachable(String format, Object... values) {
     return new BrokenInvariant(String.format(Locale.ROOT, format, values));
   }

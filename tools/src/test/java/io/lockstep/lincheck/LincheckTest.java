@@ -32,8 +32,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * class X are in {@code XOperations} beside it. Each check is shown to work by the same class
  * without its locks.
  *
- * <p>The model checker changes byte code, and does nothing, without an error, where it cannot: on
- * Java 25. There, classes without locks would pass.
+ * <p>The model checker changes byte code, and does nothing, without an error, where it cannot, as
+ * with an ASM that is older than the JDK. Then the classes without locks pass, and this test fails.
  */
 @Tag("long")
 class LincheckTest {

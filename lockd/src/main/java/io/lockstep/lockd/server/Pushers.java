@@ -63,6 +63,7 @@ final class Pushers {
   }
 
   /** Two connections are the same if they have the same object to push with. */
+  @SuppressWarnings("ReferenceEquality")
   private static boolean isSame(PeerIdentity one, PeerIdentity other) {
     return one.pusher() == other.pusher();
   }

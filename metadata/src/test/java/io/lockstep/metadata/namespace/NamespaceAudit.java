@@ -1,5 +1,6 @@
 package io.lockstep.metadata.namespace;
 
+import com.google.errorprone.annotations.FormatMethod;
 import com.google.protobuf.ByteString;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
@@ -75,6 +76,7 @@ public final class NamespaceAudit {
         });
   }
 
+  @FormatMethod
   private void report(String format, Object... values) {
     if (problems.size() < PROBLEMS_MAX) {
       problems.add(String.format(Locale.ROOT, format, values));

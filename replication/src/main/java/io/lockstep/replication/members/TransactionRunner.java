@@ -183,6 +183,7 @@ public final class TransactionRunner {
   }
 
   /** This lease is paused from now on. */
+  @SuppressWarnings("ReferenceEquality") // Only this very lease counts.
   void onPaused(Pausable changed) {
     if (changed == lease && postponed.isEmpty()) {
       unlessPaused(() -> {});

@@ -77,6 +77,7 @@ public final class KeptPages {
   }
 
   /** A read arrives through this descriptor, so the kernel has finished its open. */
+  @SuppressWarnings("ReferenceEquality") // Two descriptors may be equal.
   public void onRead(Object descriptor) {
     synchronized (lock) {
       trusted |= emptying == descriptor;

@@ -115,7 +115,7 @@ public record CrashLoopReport(
     if (!problem.isEmpty()) {
       return String.format(
           "VIOLATED: in round %d the volume did not come back within %d s",
-          rounds.size() + 1, TimeUnit.MILLISECONDS.toSeconds(Slowness.HANG_MS));
+          rounds.size() + 1, Slowness.HANG_MS / 1000);
     }
     if (isSlower()) {
       return Slowness.verdict("the last rounds took more than twice as long as the first ones");

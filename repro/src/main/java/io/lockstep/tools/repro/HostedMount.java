@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
  * may call it once {@link #start} has returned.
  */
 final class HostedMount implements MountParts {
-  private static final long WAIT_S = TimeUnit.MILLISECONDS.toSeconds(Slowness.HANG_MS);
+  private static final long WAIT_S = Slowness.HANG_MS / 1000;
 
   private final Life.Maker lives;
   private final CountDownLatch ended = new CountDownLatch(1);

@@ -405,6 +405,7 @@ final class ModelRaft {
     return granted;
   }
 
+  @SuppressWarnings("ReferenceEquality") // Two ballots may have the same voters.
   private void onVote(Set<String> asked, String voter, boolean trial, long term) {
     if (asked != ballot || isLeader() || (!trial && term != disk.term)) {
       return;

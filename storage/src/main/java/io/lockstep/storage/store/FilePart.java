@@ -80,7 +80,7 @@ record FilePart(Path file, Range bytes) {
   private FileChannel openDirect() throws IOException {
     try {
       // Java refuses direct reads of less than a block of the filesystem.
-      if (file.getFileSystem() == FileSystems.getDefault()
+      if (file.getFileSystem().equals(FileSystems.getDefault())
           && BLOCK % Files.getFileStore(file).getBlockSize() == 0) {
         return FileChannel.open(file, StandardOpenOption.READ, DurableFiles.directOption());
       }

@@ -53,7 +53,7 @@ public final class FilesystemSync implements AutoCloseable {
   /** Returns null if the call cannot be trusted for this directory. */
   public static @Nullable FilesystemSync tryOpen(Path directory) {
     try {
-      if (directory.getFileSystem() != FileSystems.getDefault()
+      if (!directory.getFileSystem().equals(FileSystems.getDefault())
           || !reportsErrors(System.getProperty("os.version"))
           || !FILESYSTEMS.contains(Files.getFileStore(directory).type())) {
         return null;

@@ -216,7 +216,7 @@ public final class Holes {
   }
 
   static @Nullable LibC calls(Path path) {
-    return path.getFileSystem() == FileSystems.getDefault() ? Calls.LIBC : null;
+    return path.getFileSystem().equals(FileSystems.getDefault()) ? Calls.LIBC : null;
   }
 
   static int open(LibC libc, Path path) throws IOException {

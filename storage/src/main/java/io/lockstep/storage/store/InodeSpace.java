@@ -64,7 +64,7 @@ public final class InodeSpace {
   }
 
   public static InodeSpace of(Path directory, FileStore store) {
-    if (directory.getFileSystem() != FileSystems.getDefault()) {
+    if (!directory.getFileSystem().equals(FileSystems.getDefault())) {
       return new InodeSpace(() -> simulated(store), "");
     }
     try {

@@ -31,7 +31,7 @@ final class ObjectFile implements ObjectBytes {
 
   /** Opens the file, and creates it if it does not exist. */
   static ObjectFile open(Path path) throws IOException {
-    if (path.getFileSystem() != FileSystems.getDefault()) {
+    if (!path.getFileSystem().equals(FileSystems.getDefault())) {
       // The simulator's filesystem is inside this process and has no RandomAccessFile.
       return new ObjectFile(
           null,

@@ -110,7 +110,7 @@ public final class ReplicaSpace {
         if (used && layers.isLinked(family, layer)) {
           Path file = layers.path(family, layer);
           // A simulated disk has no blocks.
-          boolean real = file.getFileSystem() == FileSystems.getDefault();
+          boolean real = file.getFileSystem().equals(FileSystems.getDefault());
           layers.linked().add(family, layer, real ? allocatedBytes(file) : Files.size(file));
           gone.remove(layer);
         }

@@ -36,13 +36,13 @@ public final class MachineMounts {
    * mounting it just now, and has to own the process. The mount has its own deadline.
    */
   private static final String SCRIPT =
-"""
-if ((EUID == 0)) && timeout -s KILL 10 findmnt --fstab -t lockstep,fuse.lockstep -M "$2" >/dev/null; then
+      """
+      if ((EUID == 0)) && timeout -s KILL 10 findmnt --fstab -t lockstep,fuse.lockstep -M "$2" >/dev/null; then
         [[ $(systemctl show -P SourcePath "$2") != /etc/fstab ]] || exec systemctl start "$2"
         exec mount "$2"
       fi
-exec "$0" mount --dir "$1" --wait 60s\s\
-""";
+      exec "$0" mount --dir "$1" --wait 60s\
+      """;
 
   /** The flags that a remount can change, each with its default first. */
   private static final List<List<String>> FLAGS =
@@ -235,7 +235,7 @@ exec "$0" mount --dir "$1" --wait 60s\s\
     return lastLine(
         "bash",
         "-c",
-        SCRIPT + mount.arguments(),
+        SCRIPT + " " + mount.arguments(),
         LocalCluster.launcher().toString(),
         mount.machine().toString(),
         mount.directory().toString());

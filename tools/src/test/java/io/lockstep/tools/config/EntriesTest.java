@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.storage.server.Upkeep;
 import io.lockstep.tools.UserError;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -172,7 +173,7 @@ class EntriesTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
-  void fileMayComeFromWindows(String charset) throws Exception {
+  void fileMayComeFromWindows(Charset charset) throws Exception {
     Path file =
         Files.write(
             directory.resolve("windows.yaml"),

@@ -110,6 +110,7 @@ public class SessionConnectionTable {
     finished("", session, line);
   }
 
+  @SuppressWarnings("ReferenceEquality") // Only this very connection counts.
   void finished(String scope, long session, Line line) {
     Line next = null;
     lock.lock();

@@ -113,7 +113,7 @@ public final class ObjectSyncs {
   public void togetherOn(Path directory) {
     FilesystemSync opened = FilesystemSync.tryOpen(directory);
     filesystem = opened;
-    hasKernelFiles = directory.getFileSystem() == FileSystems.getDefault();
+    hasKernelFiles = directory.getFileSystem().equals(FileSystems.getDefault());
     if (opened != null) {
       agent.deliver(() -> group.use(() -> syncAll(opened)));
     }

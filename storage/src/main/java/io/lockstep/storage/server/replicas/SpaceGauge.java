@@ -35,7 +35,7 @@ public final class SpaceGauge {
 
   /** Does nothing on a simulated disk, which has no blocks. */
   public void start() {
-    if (context.directories().root().getFileSystem() == FileSystems.getDefault()) {
+    if (context.directories().root().getFileSystem().equals(FileSystems.getDefault())) {
       look();
     }
   }
