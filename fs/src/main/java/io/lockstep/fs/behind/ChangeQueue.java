@@ -512,7 +512,7 @@ public final class ChangeQueue {
       }
     }
     batch.answer.complete(applied);
-    CompletableFuture<?> unused =
+    CompletableFuture<?> _ =
         CompletableFuture.allOf(batch.leases.toArray(CompletableFuture<?>[]::new))
             .thenRun(() -> agent.deliver(() -> onDone(batch, applied)));
   }

@@ -229,7 +229,7 @@ final class DelegatedLocks {
   }
 
   private Use use(long inode) {
-    Use use = uses.computeIfAbsent(inode, unused -> new Use(agent.clock().nowNs()));
+    Use use = uses.computeIfAbsent(inode, _ -> new Use(agent.clock().nowNs()));
     if (uses.size() > FILES_MAX) {
       uses.remove(uses.keySet().iterator().next());
     }

@@ -437,7 +437,7 @@ final class WriteBehind {
       return false;
     }
     try {
-      CompletableFuture<?> unused =
+      CompletableFuture<?> _ =
           file.content()
               .beginFlush(file.descriptor())
               .thenAccept(received -> onSent(file.creation(), received, sent));

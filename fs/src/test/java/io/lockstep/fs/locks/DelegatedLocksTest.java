@@ -210,7 +210,7 @@ class DelegatedLocksTest extends LockCase {
   @Test
   void mountWithHandoverTellsLockdEverything() {
     prepare();
-    var unused = a.locks.inherit(List.of(), kept -> {});
+    var _ = a.locks.inherit(List.of(), kept -> {});
     unlockOften(100);
     assertThat(executedAlone()).isZero();
   }

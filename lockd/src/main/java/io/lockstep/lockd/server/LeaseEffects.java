@@ -177,51 +177,57 @@ final class LeaseEffects {
   }
 
   private void carryOut(LeaseEffect effect) {
-    if (effect instanceof LeaseEffect.Grant it) {
-      listener.onGranted(it.inode(), it.session(), it.mode() == LeaseMode.EXCLUSIVE);
-      counters.add("grants");
-      grant(it);
-    } else if (effect instanceof LeaseEffect.Refuse it) {
-      counters.add("refusals");
-      refuse(it);
-    } else if (effect instanceof LeaseEffect.Recall it) {
-      counters.add("recalls");
-      recall(it.session(), it.inode(), it.lease(), it.wanted(), false);
-    } else if (effect instanceof LeaseEffect.RecallNow it) {
-      counters.add("recalls");
-      recall(it.session(), it.inode(), it.lease(), it.wanted(), true);
-    } else if (effect instanceof LeaseEffect.TellCleared it) {
-      counters.add("clears");
-      tellCleared(it);
-    } else if (effect instanceof LeaseEffect.Query it) {
-      query(it);
-    } else if (effect instanceof LeaseEffect.AskSettle it) {
-      counters.add("settles");
-      settle(it);
-    } else if (effect instanceof LeaseEffect.AskKeep it) {
-      counters.add("keeps");
-      keep(it);
-    } else if (effect instanceof LeaseEffect.AnswerFreeze it) {
-      freezes.remove(it.request()).accept(new Lockd.Frozen(it.code(), it.holders()));
-    } else if (effect instanceof LeaseEffect.AskSettleOrphans it) {
-      settleOrphans(it);
-    } else if (effect instanceof LeaseEffect.AskEndSession it) {
-      counters.add("sessions_to_end");
-      master.endSession(it.session(), it.reason(), () -> {});
-    } else if (effect instanceof LeaseEffect.AnswerReclaim it) {
-      reclaim.accept(
-          Reply.newBuilder()
-              .setReclaim(ReclaimReply.newBuilder().addAllRefused(it.refused()))
-              .build());
-      reclaim = null;
-    } else if (effect instanceof LeaseEffect.AnswerAttributes it) {
-      requests.remove(it.request()).accept(it.code(), Token.NONE);
-    } else if (effect instanceof LeaseEffect.AnswerCondemn it) {
-      requests.remove(it.request()).accept(it.code(), it.token());
-    } else if (effect instanceof LeaseEffect.SizeOwner it) {
-      sizeOwners.set(it.inode(), it.session());
-    } else {
-      throw Check.unreachable("effect %s", effect);
+    switch (effect) {
+      case LeaseEffect.Grant it -> {
+        listener.onGranted(it.inode(), it.session(), it.mode() == LeaseMode.EXCLUSIVE);
+        counters.add("grants");
+        grant(it);
+      }
+      case LeaseEffect.Refuse it -> {
+        counters.add("refusals");
+        refuse(it);
+      }
+      case LeaseEffect.Recall it -> {
+        counters.add("recalls");
+        recall(it.session(), it.inode(), it.lease(), it.wanted(), false);
+      }
+      case LeaseEffect.RecallNow it -> {
+        counters.add("recalls");
+        recall(it.session(), it.inode(), it.lease(), it.wanted(), true);
+      }
+      case LeaseEffect.TellCleared it -> {
+        counters.add("clears");
+        tellCleared(it);
+      }
+      case LeaseEffect.Query it -> query(it);
+      case LeaseEffect.AskSettle it -> {
+        counters.add("settles");
+        settle(it);
+      }
+      case LeaseEffect.AskKeep it -> {
+        counters.add("keeps");
+        keep(it);
+      }
+      case LeaseEffect.AnswerFreeze it ->
+          freezes.remove(it.request()).accept(new Lockd.Frozen(it.code(), it.holders()));
+      case LeaseEffect.AskSettleOrphans it -> settleOrphans(it);
+      case LeaseEffect.AskEndSession it -> {
+        counters.add("sessions_to_end");
+        master.endSession(it.session(), it.reason(), () -> {});
+      }
+      case LeaseEffect.AnswerReclaim it -> {
+        reclaim.accept(
+            Reply.newBuilder()
+                .setReclaim(ReclaimReply.newBuilder().addAllRefused(it.refused()))
+                .build());
+        reclaim = null;
+      }
+      case LeaseEffect.AnswerAttributes it ->
+          requests.remove(it.request()).accept(it.code(), Token.NONE);
+      case LeaseEffect.AnswerCondemn it ->
+          requests.remove(it.request()).accept(it.code(), it.token());
+      case LeaseEffect.SizeOwner it -> sizeOwners.set(it.inode(), it.session());
+      default -> throw Check.unreachable("effect %s", effect);
     }
   }
 

@@ -121,14 +121,12 @@ public record ChangeText(Map<ByteString, String> daemons) {
         LABELS.getOrDefault(
             field.getName(),
             field.getName().replaceFirst("_(bytes|ms|s|seconds)$", "").replace('_', ' '));
-    if (value instanceof List<?> list) {
-      list.forEach(each -> addDetails(field, each, details));
-    } else if (value instanceof Message message) {
-      message.getAllFields().forEach((inner, each) -> addDetails(inner, each, details));
-    } else if (value instanceof Boolean set) {
-      details.add(set ? label : "not " + label);
-    } else {
-      value(field, value).ifPresent(text -> details.add(label + " " + text));
+    switch (value) {
+      case List<?> list -> list.forEach(each -> addDetails(field, each, details));
+      case Message message ->
+          message.getAllFields().forEach((inner, each) -> addDetails(inner, each, details));
+      case Boolean set -> details.add(set ? label : "not " + label);
+      default -> value(field, value).ifPresent(text -> details.add(label + " " + text));
     }
   }
 

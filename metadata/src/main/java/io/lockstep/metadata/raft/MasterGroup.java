@@ -390,17 +390,16 @@ public final class MasterGroup implements RequestHandler {
     future.whenComplete((reply, failure) -> {
       Throwable cause = failure != null ? failure : reply.getException();
       then.run();
-      if (cause == null) {
-        responder.ok();
-      } else if (cause instanceof NotLeaderException || cause instanceof LeaderNotReadyException) {
-        responder.reply(
-            Replies.failure(ErrorCode.NOT_LEADER, "this master does not lead").toBuilder()
-                .setLeader(leaderAddress())
-                .build());
-      } else if (cause instanceof ReconfigurationInProgressException) {
-        responder.fail(ErrorCode.BUSY, "another change of the masters is under way");
-      } else {
-        responder.fail(ErrorCode.TIMED_OUT, String.valueOf(cause.getMessage()));
+      switch (cause) {
+        case null -> responder.ok();
+        case NotLeaderException _, LeaderNotReadyException _ ->
+            responder.reply(
+                Replies.failure(ErrorCode.NOT_LEADER, "this master does not lead").toBuilder()
+                    .setLeader(leaderAddress())
+                    .build());
+        case ReconfigurationInProgressException _ ->
+            responder.fail(ErrorCode.BUSY, "another change of the masters is under way");
+        default -> responder.fail(ErrorCode.TIMED_OUT, String.valueOf(cause.getMessage()));
       }
     });
   }

@@ -400,7 +400,7 @@ public final class MasterRaft implements ReplicatedLog {
 
   private void shortenLog() {
     // After a failure, the log grows until the next request.
-    CompletableFuture<?> unused = takeCheckpoint();
+    CompletableFuture<?> _ = takeCheckpoint();
   }
 
   private CompletableFuture<?> takeCheckpoint() {

@@ -72,7 +72,7 @@ final class StateWatch {
                 address.isEmpty()
                     ? CompletableFuture.completedFuture(Replies.OK)
                     : Calls.async(peers.peer(address), question, PAUSE_NS)));
-    CompletableFuture<?> unused =
+    CompletableFuture<?> _ =
         CompletableFuture.allOf(calls.values().toArray(CompletableFuture<?>[]::new))
             .thenRun(() ->
                 agent.schedule(

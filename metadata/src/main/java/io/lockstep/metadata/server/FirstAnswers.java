@@ -29,7 +29,7 @@ final class FirstAnswers {
     long id = request.getOperator().getRequestId();
     CompletableFuture<Reply> own = new CompletableFuture<>();
     CompletableFuture<Reply> earlier = id == 0 ? null : putIfAbsent(id, own);
-    CompletableFuture<?> unused = (earlier == null ? own : earlier).thenAccept(responder::reply);
+    CompletableFuture<?> _ = (earlier == null ? own : earlier).thenAccept(responder::reply);
     if (earlier == null) {
       serve.accept(new Shared(responder.peer(), own));
     }

@@ -174,34 +174,40 @@ final class KeeperScript {
   }
 
   private String describe(SetEffect effect) {
-    if (effect instanceof SetEffect.Propose propose) {
-      proposal = propose;
-      return "propose " + describe(propose.config()) + " (" + propose.reason() + ")";
-    } else if (effect instanceof SetEffect.Adopt adopt) {
-      adopts.put(adopt.member().id(), adopt);
-      return "adopt "
-          + adopt.member().id()
-          + " epoch "
-          + adopt.config().epoch()
-          + (adopt.heal() ? " and heal" : "");
-    } else if (effect instanceof SetEffect.Push push) {
-      return "push epoch " + push.config().epoch();
-    } else if (effect instanceof SetEffect.Answer answer) {
-      return "answer "
-          + answer.ticket()
-          + " "
-          + answer.code()
-          + " epoch "
-          + answer.config().epoch()
-          + (answer.message().isEmpty() ? "" : " (" + answer.message() + ")");
-    } else if (effect instanceof SetEffect.AskPending ask) {
-      askedRound = ask.round();
-      return "ask-pending of " + ask.member().id() + " at " + ids(ask.sources());
-    } else if (effect instanceof SetEffect.SettleAll settle) {
-      settleRound = settle.round();
-      return "settle-all among " + ids(settle.members());
+    switch (effect) {
+      case SetEffect.Propose propose -> {
+        proposal = propose;
+        return "propose " + describe(propose.config()) + " (" + propose.reason() + ")";
+      }
+      case SetEffect.Adopt adopt -> {
+        adopts.put(adopt.member().id(), adopt);
+        return "adopt "
+            + adopt.member().id()
+            + " epoch "
+            + adopt.config().epoch()
+            + (adopt.heal() ? " and heal" : "");
+      }
+      case SetEffect.Push push -> {
+        return "push epoch " + push.config().epoch();
+      }
+      case SetEffect.Answer answer -> {
+        return "answer "
+            + answer.ticket()
+            + " "
+            + answer.code()
+            + " epoch "
+            + answer.config().epoch()
+            + (answer.message().isEmpty() ? "" : " (" + answer.message() + ")");
+      }
+      case SetEffect.AskPending ask -> {
+        askedRound = ask.round();
+        return "ask-pending of " + ask.member().id() + " at " + ids(ask.sources());
+      }
+      case SetEffect.SettleAll settle -> {
+        settleRound = settle.round();
+        return "settle-all among " + ids(settle.members());
+      }
     }
-    throw Check.unreachable("unknown effect %s", effect);
   }
 
   private static List<Integer> ids(List<Member> members) {

@@ -157,7 +157,7 @@ final class FileTable {
   @Nullable LeaseProposal proposeIfUnknown(long inode, LeaseMode mode) {
     // Under the lock of the entry: a file that is opened meanwhile would ask for the same lease id.
     LeaseProposal[] proposal = new LeaseProposal[1];
-    Entry unused =
+    Entry _ =
         entries.computeIfAbsent(
             inode,
             unknown -> {

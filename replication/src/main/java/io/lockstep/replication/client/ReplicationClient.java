@@ -221,7 +221,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     file.onCreated(created);
     content.leave();
     opened.close(inode);
-    CompletableFuture<?> unused =
+    CompletableFuture<?> _ =
         created
             .logged()
             .thenAccept(grant -> session.run(() -> onLogged(file, created.proposal(), grant)));

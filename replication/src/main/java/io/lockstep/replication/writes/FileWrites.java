@@ -272,7 +272,7 @@ public final class FileWrites implements LeaseUser {
     if (created == null) {
       lease.atEnd(task);
     } else {
-      CompletableFuture<?> unused = created.leased().thenRun(() -> lease.atEnd(task));
+      CompletableFuture<?> _ = created.leased().thenRun(() -> lease.atEnd(task));
     }
   }
 
@@ -492,7 +492,7 @@ public final class FileWrites implements LeaseUser {
     Runnable report = () -> report(then);
     NewFile created = unleased;
     if (created != null) {
-      CompletableFuture<?> unused = created.leased().thenRun(() -> tellOwn(then));
+      CompletableFuture<?> _ = created.leased().thenRun(() -> tellOwn(then));
     } else if (cycles.rules().reportedSize(buffer.receivedSize(), buffer.size()) < buffer.size()
         || buffer.doubtfulBytes() > 0) {
       writeBack.flush(buffer.lastWrite(), report);

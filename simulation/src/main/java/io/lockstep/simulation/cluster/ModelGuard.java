@@ -55,7 +55,7 @@ final class ModelGuard implements ModelRaft.Guard {
   void start(SimHost host, PeerDirectory peers, ModelRaft raft) {
     state = State.ASKING;
     try (KvStore.Snapshot opened = store.get().snapshot()) {
-      CompletableFuture<Void> unused =
+      CompletableFuture<Void> _ =
           witnesses
               .ask(opened, peers)
               .thenRun(() -> host.after(0, "witnesses", () -> onAsked(raft)));

@@ -73,7 +73,7 @@ public final class ModelPages {
             .filter(lock -> lock.inode == inode && !spared.reads().contains(lock.pages))
             .map(Lock::ended)
             .toArray(CompletableFuture<?>[]::new);
-    CompletableFuture<?> unused = CompletableFuture.allOf(awaited).thenRun(dropped);
+    CompletableFuture<?> _ = CompletableFuture.allOf(awaited).thenRun(dropped);
   }
 
   public void onOpened(long inode, boolean keepsPages) {

@@ -31,22 +31,19 @@ record RepairKey(StringBuilder text, long epoch, List<Integer> order) {
   @SuppressWarnings("EnumOrdinal") // Keys are not stored.
   void add(@Nullable Object... parts) {
     for (Object part : parts) {
-      if (part instanceof Boolean flag) {
-        text.append(flag ? 'y' : 'n');
-      } else if (part instanceof Enum<?> value) {
-        text.append((char) value.ordinal());
-      } else if (part instanceof Token token) {
-        text.append((char) token.sequence());
-      } else if (part instanceof DirtyMark mark) {
-        text.append((char) mark.token().sequence()).append((char) mark.cycle());
-      } else if (part instanceof Regions regions) {
-        add(regions.covers(0, 1), regions.covers(Limits.BLOCK_BYTES, Limits.BLOCK_BYTES + 1));
-      } else if (part instanceof ObjectMarks marks) {
-        MarkedRegions regions = marks.regions();
-        add(marks.newest(), marks.dirty(), marks.copy(), regions.unsettled(), regions.missed());
-
-      } else {
-        text.append(part == null ? "-" : part).append(',');
+      switch (part) {
+        case Boolean flag -> text.append(flag ? 'y' : 'n');
+        case Enum<?> value -> text.append((char) value.ordinal());
+        case Token token -> text.append((char) token.sequence());
+        case DirtyMark mark ->
+            text.append((char) mark.token().sequence()).append((char) mark.cycle());
+        case Regions regions ->
+            add(regions.covers(0, 1), regions.covers(Limits.BLOCK_BYTES, Limits.BLOCK_BYTES + 1));
+        case ObjectMarks marks -> {
+          MarkedRegions regions = marks.regions();
+          add(marks.newest(), marks.dirty(), marks.copy(), regions.unsettled(), regions.missed());
+        }
+        case null, default -> text.append(part == null ? "-" : part).append(',');
       }
     }
   }

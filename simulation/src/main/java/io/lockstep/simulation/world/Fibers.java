@@ -121,7 +121,7 @@ public final class Fibers implements AutoCloseable {
       throw new Killed();
     }
     long ticket = ++me.ticket;
-    var unused =
+    var _ =
         future.whenComplete((value, failure) -> me.host.after(0, me.name, () -> wake(me, ticket)));
     me.host.after(me.host.realNs(timeoutNs), me.name, () -> wake(me, ticket));
     yielded.release();

@@ -321,7 +321,7 @@ class BadBlocksTest implements AutoCloseable {
 
   /** Returns the layer that the file shares with a new snapshot. */
   private Path freeze() throws IOException {
-    var unused =
+    var _ =
         it.order(
             Request.newBuilder()
                 .setCreateSnapshot(CreateSnapshot.newBuilder().setVolume("volume").setName("s")));

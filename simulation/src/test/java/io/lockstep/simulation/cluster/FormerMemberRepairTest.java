@@ -123,7 +123,7 @@ class FormerMemberRepairTest implements AutoCloseable {
   private void setReplicas(int replicas) {
     ChangeVolume.Builder change =
         ChangeVolume.newBuilder().setName(Cluster.VOLUME).setReplicas(replicas).setMinReplicas(1);
-    var unused = it.order(Request.newBuilder().setChangeVolume(change));
+    var _ = it.order(Request.newBuilder().setChangeVolume(change));
   }
 
   private static ScrubRow scrubRow(StorageNode node) {

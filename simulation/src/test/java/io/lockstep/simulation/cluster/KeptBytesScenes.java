@@ -363,7 +363,7 @@ final class KeptBytesScenes extends ReturnStage {
               }
             }));
       }
-      CompletableFuture<?> unused = drop.get(0).whenComplete((done, failed) -> dropped.run());
+      CompletableFuture<?> _ = drop.get(0).whenComplete((done, failed) -> dropped.run());
     });
     expire();
     assertThat(drop.get(0).isDone()).as("the end of the drop").isEqualTo(!large);

@@ -64,11 +64,11 @@ class OldDiskMutantsTest {
       case OVERWRITES_UNKNOWN_COPY -> OldDiskTest::copyThatIsOlderThanTheLineageGoesToQuarantine;
       case OVERWRITES_LATE_REPLICA ->
           OldDiskTest::replicaThatARestoreCouldNotKnowOfGoesToQuarantine;
-      case CHOOSES_A_HISTORY -> unused -> new ForkTest().restoreWaitsForTheOperatorsChoice();
+      case CHOOSES_A_HISTORY -> _ -> new ForkTest().restoreWaitsForTheOperatorsChoice();
       case IGNORES_FORKED_NAMES ->
-          unused -> new ForkTest().trueHistoryCanBeChosenWithNamesFromBeforeTheFork();
+          _ -> new ForkTest().trueHistoryCanBeChosenWithNamesFromBeforeTheFork();
       case OVERWRITES_LATE_HISTORY, ADOPTS_UNJUDGED ->
-          unused -> new ForkTest().lateDiskOfTheOtherHistoryGoesToQuarantineThoughItIsScrubbed();
+          _ -> new ForkTest().lateDiskOfTheOtherHistoryGoesToQuarantineThoughItIsScrubbed();
       case KEEPS_NEWER_SIZES, REMEMBERS_DELETIONS, COMPARES_ONCE ->
           OldDiskTest::acceptedCopyGivesTheFilesItsSizes;
     };

@@ -42,7 +42,7 @@ class UncoveredFilesTest extends ReadersCase {
   void mountThatAwaitsItsOwnAnswerShowsTheChange(Move move) {
     cacheFile();
     holding = move.request;
-    var unused = begin(reader, () -> run(move, reader.vfs()));
+    var _ = begin(reader, () -> run(move, reader.vfs()));
     pass(0.1);
     assertThat(held).isNotEmpty();
     assertChmodIsSeen();
@@ -56,7 +56,7 @@ class UncoveredFilesTest extends ReadersCase {
     arrives =
         push ->
             push.getRecallNames().getDirectory() != root || cluster.time().nowNs() > deafUntilNs;
-    var unused = begin(writer, () -> run(move, writer.vfs()));
+    var _ = begin(writer, () -> run(move, writer.vfs()));
     pass(0.1);
     assertChmodIsSeen();
   }

@@ -414,7 +414,7 @@ final class ObjectBacking {
       }
       return true;
     } catch (IOException | Outcome e) {
-      var unused = stop(new IOException("an interrupted repair fails: " + e.getMessage(), e));
+      var _ = stop(new IOException("an interrupted repair fails: " + e.getMessage(), e));
       return false;
     }
   }

@@ -405,18 +405,14 @@ class HealerTest {
     List<HealEffect> rest = new ArrayList<>();
     while (!todo.isEmpty()) {
       HealEffect effect = todo.remove(0);
-      if (effect instanceof StatSource stat) {
-        todo.addAll(healer.onStat(stat.task(), ErrorCode.OK, found(false, false, 0, TOKEN)));
-      } else if (effect instanceof Begin begin) {
-        todo.addAll(healer.onDone(begin.task(), ErrorCode.OK));
-      } else if (effect instanceof SyncLocal sync) {
-        todo.addAll(healer.onDone(sync.task(), ErrorCode.OK));
-      } else if (effect instanceof ClearPendingAt clear) {
-        todo.addAll(healer.onDone(clear.task(), ErrorCode.OK));
-      } else if (effect instanceof Finish finish) {
-        todo.addAll(healer.onDone(finish.task(), ErrorCode.OK));
-      } else {
-        rest.add(effect);
+      switch (effect) {
+        case StatSource stat ->
+            todo.addAll(healer.onStat(stat.task(), ErrorCode.OK, found(false, false, 0, TOKEN)));
+        case Begin begin -> todo.addAll(healer.onDone(begin.task(), ErrorCode.OK));
+        case SyncLocal sync -> todo.addAll(healer.onDone(sync.task(), ErrorCode.OK));
+        case ClearPendingAt clear -> todo.addAll(healer.onDone(clear.task(), ErrorCode.OK));
+        case Finish finish -> todo.addAll(healer.onDone(finish.task(), ErrorCode.OK));
+        default -> rest.add(effect);
       }
     }
     return rest;

@@ -96,7 +96,7 @@ final class Restic {
     /** For a command that reads little, and takes no lock. */
     static Call brief(List<String> words, Consumer<String> out) {
       Call call = of(Stream.concat(words.stream(), Stream.of("--no-lock")).toList(), out);
-      var unused =
+      var _ =
           call.abort.completeOnTimeout("no answer in " + BRIEF_S + " s", BRIEF_S, TimeUnit.SECONDS);
       return call;
     }
@@ -267,7 +267,7 @@ final class Restic {
     Process process = builder.start();
     try (BufferedReader out = process.inputReader(UTF_8)) {
       process.getOutputStream().close();
-      var unused = call.abort.thenRun(() -> kill(process));
+      var _ = call.abort.thenRun(() -> kill(process));
       Executor thread = task -> new Thread(task, "restic").start();
       CompletableFuture<String> errors =
           CompletableFuture.supplyAsync(() -> errors(process, call.abort, symptoms), thread);

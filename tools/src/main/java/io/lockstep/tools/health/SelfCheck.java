@@ -179,7 +179,7 @@ public final class SelfCheck {
 
   /** Internal. Tells the masters of a change that cannot wait for the next regular report. */
   public void reportNow() {
-    CompletableFuture<Boolean> unused = report();
+    CompletableFuture<Boolean> _ = report();
   }
 
   /** Only queues the message. The lock keeps an earlier state from overtaking the last one. */

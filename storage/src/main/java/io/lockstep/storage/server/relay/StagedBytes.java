@@ -57,7 +57,7 @@ final class StagedBytes {
    * @param lowWater the same mount needs no payload with a lower number any more
    */
   synchronized boolean tryKeep(Key key, String volume, Payload payload, long lowWater, long nowNs) {
-    dropIf((other, unused) -> other.mount == key.mount && other.number < lowWater);
+    dropIf((other, _) -> other.mount == key.mount && other.number < lowWater);
     long ofMount = kept.keySet().stream().filter(other -> other.mount == key.mount).count();
     if (ofMount >= StagedWrite.OF_MOUNT_MAX
         || kept.containsKey(key)
@@ -95,11 +95,11 @@ final class StagedBytes {
   }
 
   synchronized void drop(Key key) {
-    dropIf((other, unused) -> other.equals(key));
+    dropIf((other, _) -> other.equals(key));
   }
 
   synchronized void dropExpired(long nowNs) {
-    dropIf((unused, each) -> each.deadlineNs - nowNs <= 0);
+    dropIf((_, each) -> each.deadlineNs - nowNs <= 0);
   }
 
   synchronized void dropAll() {

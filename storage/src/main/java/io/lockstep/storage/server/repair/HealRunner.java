@@ -149,39 +149,38 @@ public final class HealRunner implements RepairSteps.Machine {
     context.counters().healedObjects.add(healer.objectsDone() - counted);
     counted = healer.objectsDone();
     for (HealEffect effect : effects) {
-      if (effect instanceof HealEffect.ListSource list) {
-        listSource(list);
-      } else if (effect instanceof HealEffect.ListOwn list) {
-        listOwn(list);
-      } else if (effect instanceof HealEffect.Compared compared) {
-        onCompared(compared.inode());
-      } else if (effect instanceof HealEffect.Report) {
-        report();
-      } else if (effect instanceof HealEffect.Pause pause) {
-        context
-            .control()
-            .schedule(
-                pause.delayNs(), () -> ifRunning(() -> run(healer.onPauseOver(pause.sweep()))));
-      } else if (effect instanceof HealEffect.Compare compare) {
-        onReached(compare.inode(), compare.offset());
-        inTurn(compare.task(), effect);
-      } else if (effect instanceof HealEffect.Copy copy) {
-        inTurn(copy.task(), effect);
-      } else if (effect instanceof HealEffect.Borrow borrow) {
-        onReached(borrow.inode(), borrow.firstBlock() * Limits.BLOCK_BYTES);
-        steps.borrow(
-            borrow,
-            (code, equal) -> ifRunning(() -> run(healer.onBorrowed(borrow.task(), code, equal))));
-      } else {
-        if (effect instanceof HealEffect.StatSource stat) {
-          replica.healClaims.claim(stat.inode());
-        } else if (effect instanceof HealEffect.DeleteLocal delete) {
-          replica.healClaims.end(delete.inode());
-        } else if (effect instanceof HealEffect.Finish finish) {
-          reached.remove(finish.inode());
-          replica.stalls.onAdvanced(replica.set, finish.inode());
+      switch (effect) {
+        case HealEffect.ListSource list -> listSource(list);
+        case HealEffect.ListOwn list -> listOwn(list);
+        case HealEffect.Compared compared -> onCompared(compared.inode());
+        case HealEffect.Report _ -> report();
+        case HealEffect.Pause pause ->
+            context
+                .control()
+                .schedule(
+                    pause.delayNs(), () -> ifRunning(() -> run(healer.onPauseOver(pause.sweep()))));
+        case HealEffect.Compare compare -> {
+          onReached(compare.inode(), compare.offset());
+          inTurn(compare.task(), effect);
         }
-        steps.run(effect);
+        case HealEffect.Copy copy -> inTurn(copy.task(), effect);
+        case HealEffect.Borrow borrow -> {
+          onReached(borrow.inode(), borrow.firstBlock() * Limits.BLOCK_BYTES);
+          steps.borrow(
+              borrow,
+              (code, equal) -> ifRunning(() -> run(healer.onBorrowed(borrow.task(), code, equal))));
+        }
+        default -> {
+          if (effect instanceof HealEffect.StatSource stat) {
+            replica.healClaims.claim(stat.inode());
+          } else if (effect instanceof HealEffect.DeleteLocal delete) {
+            replica.healClaims.end(delete.inode());
+          } else if (effect instanceof HealEffect.Finish finish) {
+            reached.remove(finish.inode());
+            replica.stalls.onAdvanced(replica.set, finish.inode());
+          }
+          steps.run(effect);
+        }
       }
     }
   }

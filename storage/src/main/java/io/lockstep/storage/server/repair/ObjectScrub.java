@@ -416,7 +416,7 @@ final class ObjectScrub {
                   context,
                   key,
                   object -> synced.isOk() && tryEndIntent(object),
-                  (ended, unused) -> onEnded(Boolean.TRUE.equals(ended))));
+                  (ended, _) -> onEnded(Boolean.TRUE.equals(ended))));
     }
 
     /** Runs on the disk agent. Another repair of this block may have failed since the sync. */

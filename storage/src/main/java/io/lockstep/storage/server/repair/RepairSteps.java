@@ -114,48 +114,51 @@ final class RepairSteps {
   }
 
   void run(HealEffect effect) {
-    if (effect instanceof HealEffect.StatSource stat) {
-      badCopies.computeIfPresent(stat.inode(), (inode, task) -> task == stat.task() ? task : null);
-      stat(stat);
-    } else if (effect instanceof HealEffect.Begin begin) {
-      submit(
-          begin.inode(),
-          new RepairBegin(
-              owner(begin.task()),
-              begin,
-              (code, scope) ->
-                  context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
-    } else if (effect instanceof HealEffect.GiveUp giveUp) {
-      giveUp(giveUp, giveUp.holders().iterator(), /* syncFailed= */ false);
-    } else if (effect instanceof HealEffect.DeleteLocal delete) {
-      submit(
-          delete.inode(), new RepairEnd.Delete(owner(delete.task()), delete, done(delete.task())));
-    } else if (effect instanceof HealEffect.Discard discard) {
-      submit(
-          discard.inode(),
-          new RepairDiscard(
-              owner(discard.task()),
+    switch (effect) {
+      case HealEffect.StatSource stat -> {
+        badCopies.computeIfPresent(
+            stat.inode(), (inode, task) -> task == stat.task() ? task : null);
+        stat(stat);
+      }
+      case HealEffect.Begin begin ->
+          submit(
+              begin.inode(),
+              new RepairBegin(
+                  owner(begin.task()),
+                  begin,
+                  (code, scope) ->
+                      context.toControl(() -> machine.onBegun(begin.task(), code, scope))));
+      case HealEffect.GiveUp giveUp ->
+          giveUp(giveUp, giveUp.holders().iterator(), /* syncFailed= */ false);
+      case HealEffect.DeleteLocal delete ->
+          submit(
+              delete.inode(),
+              new RepairEnd.Delete(owner(delete.task()), delete, done(delete.task())));
+      case HealEffect.Discard discard ->
+          submit(
               discard.inode(),
-              new QuarantineKeeper(context),
-              done(discard.task())));
-    } else if (effect instanceof HealEffect.Compare compare) {
-      new Comparison(compare).start();
-    } else if (effect instanceof HealEffect.Copy copy) {
-      copy(copy);
-    } else if (effect instanceof HealEffect.SyncLocal sync) {
-      RepairSync.Reserved regions =
-          Objects.requireNonNullElse(reserved.remove(sync.inode()), RepairSync.Reserved.NONE);
-      submit(
-          sync.inode(),
-          new RepairSync(owner(sync.task()), sync.inode(), regions, done(sync.task())));
-    } else if (effect instanceof HealEffect.ClearPendingAt clear) {
-      clearPending(clear);
-    } else if (effect instanceof HealEffect.Finish finish) {
-      badCopies.remove(finish.inode());
-      submit(
-          finish.inode(), new RepairEnd.Finish(owner(finish.task()), finish, done(finish.task())));
-    } else {
-      throw Check.unreachable("%s is no step on an object", effect);
+              new RepairDiscard(
+                  owner(discard.task()),
+                  discard.inode(),
+                  new QuarantineKeeper(context),
+                  done(discard.task())));
+      case HealEffect.Compare compare -> new Comparison(compare).start();
+      case HealEffect.Copy copy -> copy(copy);
+      case HealEffect.SyncLocal sync -> {
+        RepairSync.Reserved regions =
+            Objects.requireNonNullElse(reserved.remove(sync.inode()), RepairSync.Reserved.NONE);
+        submit(
+            sync.inode(),
+            new RepairSync(owner(sync.task()), sync.inode(), regions, done(sync.task())));
+      }
+      case HealEffect.ClearPendingAt clear -> clearPending(clear);
+      case HealEffect.Finish finish -> {
+        badCopies.remove(finish.inode());
+        submit(
+            finish.inode(),
+            new RepairEnd.Finish(owner(finish.task()), finish, done(finish.task())));
+      }
+      default -> throw Check.unreachable("%s is no step on an object", effect);
     }
   }
 
