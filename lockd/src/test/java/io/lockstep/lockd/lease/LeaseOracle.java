@@ -1,5 +1,6 @@
 package io.lockstep.lockd.lease;
 
+import com.google.errorprone.annotations.FormatMethod;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
@@ -373,6 +374,7 @@ final class LeaseOracle {
     seen.merge(what, 1, Integer::sum);
   }
 
+  @FormatMethod
   private static void require(boolean condition, String format, Object... values) {
     Check.that(condition, format, values);
   }

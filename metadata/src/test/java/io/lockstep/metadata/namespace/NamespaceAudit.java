@@ -83,6 +83,7 @@ public final class NamespaceAudit {
     }
   }
 
+  @FormatMethod
   private void expect(boolean holds, String format, Object... values) {
     if (!holds) {
       report(format, values);
