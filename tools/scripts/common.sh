@@ -334,7 +334,8 @@ classes_to_archive() {
 dump_archive() {
   local archive=$1/lockstep-$java_major.jsa
   # Only G1 can put objects into the archive, and with them the module system as it is after the start; every collector takes them.
-  "$java" -Xshare:dump -XX:+UseG1GC -XX:SharedClassListFile="$2" -XX:SharedArchiveFile="$archive.$$" \
+  # Java uses that module system only if it was archived with the launcher's native access.
+  "$java" -Xshare:dump -XX:+UseG1GC --enable-native-access=ALL-UNNAMED -XX:SharedClassListFile="$2" -XX:SharedArchiveFile="$archive.$$" \
     -cp "$1/lib/lockstep.jar" >"$1/archive.log" 2>&1 && mv -f "$archive.$$" "$archive"
 }
 
