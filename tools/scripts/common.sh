@@ -142,7 +142,7 @@ link_tools() { as_root install -d "$toolchain/bin" && as_root ln -sf -t "$toolch
 from_conda_forge() (
   umask 022
   say "installing from conda-forge into $toolchain/$1: $1 $2"
-  as_root "$(command -v micromamba)" create -q -y -p "$toolchain/$1" -c conda-forge "$1=$2" >&2 || die "micromamba could not install $1"
+  as_root "$(command -v micromamba)" create -y -p "$toolchain/$1" -c conda-forge "$1=$2" >/dev/null || die "micromamba could not install $1"
 )
 
 install_jdk() {
