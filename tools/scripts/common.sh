@@ -145,11 +145,19 @@ from_conda_forge() (
   as_root "$(command -v micromamba)" create -y -p "$toolchain/$1" -c conda-forge "$1=$2" >/dev/null || die "micromamba could not install $1"
 )
 
+# conda-forge's JDK has a fixed list of certificate authorities. Debian's Java keeps one that follows the system's.
+share_authorities() {
+  local missing=() list=/etc/ssl/certs/java/cacerts
+  has apt-get || return 0
+  need "test -s $list" default-jre-headless; install_missing
+  as_root ln -sf "$list" "$toolchain/openjdk/lib/jvm/lib/security/cacerts"
+}
+
 install_jdk() {
   ! has_javac || return 0
   local missing=(openjdk-25-jdk-headless)
   if has micromamba && [[ -z $(apt-cache madison "${missing[0]}" 2>/dev/null) ]]; then
-    from_conda_forge openjdk 25
+    from_conda_forge openjdk 25 && share_authorities
   else
     (install_missing) || die "Lockstep needs a JDK 25: install one, such as Temurin, or install micromamba, which gets it from conda-forge"
   fi
@@ -164,7 +172,7 @@ install_maven() {
   (
     fetched=$(mktemp -d) && cd "$fetched" && use_jdk || exit
     trap 'rm -rf "$fetched"' EXIT
-    mvn -B -q org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
+    MAVEN_OPTS="--sun-misc-unsafe-memory-access=allow ${MAVEN_OPTS:-}" mvn -B -q org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
       -Dartifact="org.apache.maven:apache-maven:$version:tar.gz:bin" -DoutputDirectory=. >&2 &&
       as_root install -d "$toolchain/maven" && as_root tar -xzf ./*.tar.gz --no-same-owner --strip-components=1 -C "$toolchain/maven"
   ) || die "could not fetch Maven $version: put Maven 3.10 or newer on the path"
