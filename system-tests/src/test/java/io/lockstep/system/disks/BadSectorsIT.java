@@ -123,7 +123,8 @@ class BadSectorsIT extends ClusterCase {
     }
     assertThat(Arrays.mismatch(Files.readAllBytes(point.resolve("large")), bytes(LARGE)))
         .isNegative();
-    List<Injured> unmet = injured.stream().filter(each -> each.sector().reads() == 0).toList();
+    // One try is the kernel reading ahead. It tries again before it gives a daemon the error.
+    List<Injured> unmet = injured.stream().filter(each -> each.sector().reads() < 2).toList();
     injured.removeAll(unmet);
     assertThat(injured).as("the sectors that the read has met").isNotEmpty();
     assertMended("read", STREAM_TRIES_MAX);
