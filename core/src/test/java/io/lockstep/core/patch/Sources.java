@@ -26,9 +26,9 @@ final class Sources {
       List.of(
           "-g",
           "-source",
-          "17",
+          "25",
           "-target",
-          "17",
+          "25",
           "-parameters",
           "-proc:none",
           "-implicit:none",
