@@ -164,7 +164,7 @@ class AccountQuotasIT extends ClusterCase {
             kind + " " + row.path(kind.equals("directory") ? "name" : "id").asString(),
             List.of(row.path("files").asLong(), row.path("bytes").asLong()));
       }
-      said.remove("each-user null");
+      said.remove("each-user ");
       assertThat(said).containsKeys("user 4001", "group 4000", "directory /work");
       assertThat(said).isEqualTo(recount(mount, said.keySet()));
       assertThat(surveyedOwners()).hasSizeGreaterThan(3);
