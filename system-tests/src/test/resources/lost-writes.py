@@ -125,9 +125,15 @@ def rollback():
     try:
         db.execute("update t set n = 2")
         raise AssertionError("the disk is not full")
-    except sqlite3.OperationalError:
+    except sqlite3.OperationalError as e:
+        told_by_write = "is full" in str(e)
         make_room()
     assert db.execute("select n from t").fetchall() == [(1,)], "not undone"
+    if told_by_write:
+        # No fsync has reported the loss yet, so the next one does.
+        with contextlib.suppress(sqlite3.OperationalError):
+            db.execute("update t set n = n + 1")
+            db.execute("update t set n = n - 1")
     db.execute("update t set n = n + 10")
     assert sqlite3.connect(FILE).execute("select n from t").fetchall() == [(11,)]
 
