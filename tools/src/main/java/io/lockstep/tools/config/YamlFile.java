@@ -52,6 +52,8 @@ public final class YamlFile {
       return new Entries(file.toString(), values);
     } catch (NoSuchFileException _) {
       throw UserError.misuse("%s: no such file", file);
+    } catch (ClassCastException _) {
+      throw UserError.misuse("%s: not YAML: a tag such as !!int does not fit its value", file);
     } catch (YAMLException | IllegalArgumentException e) {
       throw UserError.misuse("%s: not YAML: %s", file, problem(e));
     } catch (IOException e) {

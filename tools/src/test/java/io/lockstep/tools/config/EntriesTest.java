@@ -105,7 +105,8 @@ class EntriesTest {
         "a: b: c",
         "\t- x",
         "data: &a [[*a]]",
-        "port: !!int x"
+        "port: !!int x",
+        "port: !!int [1]"
       })
   void malformedYamlIsOneLineOfMisuse(String yaml) {
     assertThatThrownBy(() -> read(yaml))
