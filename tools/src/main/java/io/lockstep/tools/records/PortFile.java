@@ -5,7 +5,9 @@ import io.lockstep.tools.UserError;
 import io.lockstep.wire.netty.ListenAddress;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.Proxy;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.SplittableRandom;
@@ -21,6 +23,7 @@ public final class PortFile {
   static final int PORT_MIN = 20_000;
   static final int PORT_MAX = 29_999;
   private static final int TRIES = 200;
+  private static final int CONNECT_MS = 1000;
 
   private static final long KEPT_WAIT_NS = TimeUnit.SECONDS.toNanos(2);
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(20);
@@ -41,7 +44,7 @@ public final class PortFile {
     SplittableRandom random = new SplittableRandom();
     for (int i = 0; i < TRIES; i++) {
       int port = random.nextInt(PORT_MIN, PORT_MAX + 1);
-      if (isFree(host, port)) {
+      if (tryReserve(host, port)) {
         keep(port);
         return port;
       }
@@ -81,6 +84,35 @@ public final class PortFile {
       LockSupport.parkNanos(POLL_NS);
     }
     return true;
+  }
+
+  /**
+   * Keeps other choosers off an unused port for a minute, because a launcher chooses a master's
+   * port long before the master binds it. A closed connection stays on the port in TIME_WAIT. Linux
+   * then refuses the first bind here, but not that of a server, which has SO_REUSEADDR.
+   */
+  static boolean tryReserve(String host, int port) {
+    try (ServerSocket probe = new ServerSocket()) {
+      probe.setReuseAddress(false);
+      probe.bind(new InetSocketAddress(ListenAddress.forOthers(host), port));
+      // A connection inherits this, and lets a server bind only if both have it.
+      probe.setReuseAddress(true);
+      leaveConnection(probe);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static void leaveConnection(ServerSocket listener) {
+    try (Socket client = new Socket(Proxy.NO_PROXY)) {
+      client.connect(listener.getLocalSocketAddress(), CONNECT_MS);
+      listener.setSoTimeout(CONNECT_MS);
+      // The side that closes first gets TIME_WAIT.
+      listener.accept().close();
+    } catch (IOException e) {
+      // A firewall is in the way. The port is free all the same, only not reserved.
+    }
   }
 
   static boolean isFree(String host, int port) {

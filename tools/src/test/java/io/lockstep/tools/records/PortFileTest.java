@@ -28,6 +28,15 @@ class PortFileTest {
   }
 
   @Test
+  void chosenPortIsClosedToOtherChoosersButOpenToItsServer() throws Exception {
+    int port = new PortFile(directory.resolve("port")).choose(HOST);
+    assertThat(PortFile.tryReserve(HOST, port)).isFalse();
+    try (ServerSocket server = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+      assertThat(server.getLocalPort()).isEqualTo(port);
+    }
+  }
+
+  @Test
   void garbageInTheFileIsNoPort() throws Exception {
     Files.writeString(directory.resolve("port"), "many");
     assertThat(new PortFile(directory.resolve("port")).kept()).isZero();
