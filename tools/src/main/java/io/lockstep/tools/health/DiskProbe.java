@@ -83,7 +83,7 @@ final class DiskProbe implements AutoCloseable {
   private static ByteBuffer noise(long sizeBytes) {
     byte[] bytes = new byte[(int) sizeBytes];
     ThreadLocalRandom.current().nextBytes(bytes);
-    // With a heap buffer, O_DIRECT of Java 17 spoils the buffer cache of the thread.
+    // O_DIRECT needs an aligned buffer.
     return ByteBuffer.allocateDirect(2 * bytes.length)
         .alignedSlice(bytes.length)
         .slice(0, bytes.length)
