@@ -157,7 +157,8 @@ install_jdk() {
   ! has_javac || return 0
   local missing=(openjdk-25-jdk-headless)
   if has micromamba && [[ -z $(apt-cache madison "${missing[0]}" 2>/dev/null) ]]; then
-    from_conda_forge openjdk 25 && share_authorities
+    # The link comes last, so that an interrupted installation is not found, and is repeated.
+    from_conda_forge openjdk 25 && share_authorities && as_root ln -sfn openjdk/lib/jvm "$toolchain/jdk"
   else
     (install_missing) || die "Lockstep needs a JDK 25: install one, such as Temurin, or install micromamba, which gets it from conda-forge"
   fi
@@ -213,7 +214,7 @@ use_jdk() {
 find_java_with() {
   local candidate release
   for candidate in "${LOCKSTEP_JAVA:-}" "${JAVA_HOME:+$JAVA_HOME/bin/java}" "$(command -v java || true)" /usr/lib/jvm/*/bin/java \
-    "$toolchain/openjdk/lib/jvm/bin/java"; do
+    "$toolchain/jdk/bin/java"; do
     [[ -n $candidate && -x $candidate ]] || continue
     candidate=$(readlink -f "$candidate")
     [[ -x ${candidate%java}$1 ]] || continue
