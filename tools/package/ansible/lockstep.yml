@@ -102,6 +102,10 @@
         - name: Restart the daemons
           command:
             argv: "{{ ['systemctl', 'restart', 'lockstep-master', 'lockstep-storage*', 'lockstep-mirror*'] if at_boot else [lockstep, 'cluster', 'restart'] }}"
+        # The masters refuse their old version once the upgrade is finished.
+        - name: Restart the warnings and the console, if they run
+          command: systemctl try-restart lockstep-events lockstep-console
+          when: at_boot
         - *healthy
 
 - name: Create the volume

@@ -54,7 +54,8 @@ public final class EventFollower {
   /**
    * Passes on one page. Returns whether another one is ready.
    *
-   * @throws Outcome if the cluster keeps no history, or this user may not read it
+   * @throws Outcome if the cluster keeps no history, this user may not read it, or this version is
+   *     too old
    */
   public boolean poll() throws Outcome, InterruptedException {
     long askedNs = clock.nowNs();
@@ -114,6 +115,10 @@ public final class EventFollower {
       passOwn(
           EventTable.warning(
               "cluster-silent", "", "the cluster does not answer: " + failure.getMessage()));
+    }
+    if (warnedOfSilence && failure.code() == ErrorCode.WRONG_VERSION) {
+      // This process will never be answered again. Its supervisor starts the installed version.
+      throw failure;
     }
   }
 

@@ -108,6 +108,20 @@ class EventFollowerTest implements EventSource, EventFollower.Sink, Clock {
     assertThatThrownBy(follower::poll).isInstanceOf(Outcome.class);
   }
 
+  @Test
+  void followerThatAnUpgradeHasOutdatedWarnsAndEnds() throws Exception {
+    EventFollower outdated = start();
+    outdated.poll();
+    answer = ErrorCode.WRONG_VERSION;
+    outdated.poll();
+    happen("a");
+    nowMs += 30_000;
+    assertThatThrownBy(outdated::poll).isInstanceOf(Outcome.class);
+    answer = ErrorCode.OK;
+    start().poll();
+    assertThat(passed).containsExactly("cluster-silent", "a");
+  }
+
   @ParameterizedTest
   @ValueSource(longs = {5, 5000})
   void positionOutsideTheHistoryIsAWarning(long position) throws Exception {
