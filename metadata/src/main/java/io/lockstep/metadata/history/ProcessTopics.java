@@ -45,7 +45,7 @@ record ProcessTopics(Survey survey, Chronicle.Round round) {
         warning(
             "masters-full",
             "",
-            "the disks of the masters are full, so new names get ENOSPC: delete files, snapshots or volumes, or make room there"),
+            "the disks of the masters are full, so new names get ENOSPC: delete files or snapshots, or a volume with --now, or make room there"),
         notice("masters-room", "", "the masters have room again, and take new names"));
     Set<UUID> members = new HashSet<>();
     survey.volumes().stream()

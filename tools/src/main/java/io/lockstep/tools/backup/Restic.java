@@ -241,7 +241,7 @@ final class Restic {
 
   void check(String command, Ended ended) throws UserError {
     if (ended.exitCode == NOT_FOUND) {
-      throw UserError.failed("backups need restic on the path: apt-get install restic");
+      throw UserError.failed("backups need restic on the path: install the package restic");
     }
     if (ended.errors.contains("wrong password or no key found")) {
       throw UserError.failed("wrong password for the backups in %s", target.location());

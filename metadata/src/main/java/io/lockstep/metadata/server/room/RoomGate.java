@@ -29,7 +29,7 @@ public final class RoomGate {
   public static final Reply REFUSAL =
       Replies.failure(
           ErrorCode.NO_SPACE,
-          "the disks of the masters are full: delete files, snapshots or volumes, or see: lockstep doctor");
+          "the disks of the masters are full: delete files or snapshots, or a volume with --now, or see: lockstep doctor");
 
   private final MasterContext context;
   private final DelegationRecalls delegations;

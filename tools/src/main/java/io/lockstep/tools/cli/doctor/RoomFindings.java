@@ -36,6 +36,6 @@ final class RoomFindings {
         "the cluster",
         "refuses new names, attributes, snapshots and volumes with ENOSPC",
         "no majority of the masters has room on its disk; short of room: " + full,
-        "delete files, snapshots or volumes, or make room on those disks; the cluster then recovers by itself");
+        "delete files or snapshots, or a volume for good (lockstep volume delete NAME --now --force), or make room on those disks; the cluster then recovers by itself");
   }
 }
