@@ -182,7 +182,7 @@ install_maven() {
 
 install_build_tools() { install_jdk && install_maven; }
 
-install_node() {
+install_nodejs() {
   ! has_node || return 0
   has micromamba || die "the console's checks need Node.js 26 with npm: install it, or install micromamba, which gets it from conda-forge"
   from_conda_forge nodejs 26 && link_tools "$toolchain"/nodejs/bin/{node,npm}
