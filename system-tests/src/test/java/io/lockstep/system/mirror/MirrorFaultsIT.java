@@ -57,6 +57,8 @@ class MirrorFaultsIT extends TwoClusters {
   void serviceOfAnotherServerTakesOver() throws Exception {
     follow("");
     Operator second = machines.operator(SECOND_SERVER);
+    // Not the token of cluster init: a restore in another test ends that one.
+    b.types("lockstep cluster token >~/join");
     second.types("lockstep join --no-disk --masters 1 --token-file " + b.home().resolve("join"));
     at(second, "lockstep mirror follow $v");
     beginLongRound(48);

@@ -47,7 +47,7 @@ abstract class TwoClusters {
         """
         set -e; PATH=$PATH:/usr/sbin; cd; mkdir files disk
         truncate -s 2G disk.img; mkfs.ext4 -q -m 0 disk.img; mount -o loop disk.img disk
-        lockstep cluster init --listen 10.77.0.2 --metrics 9400 --disk ~/disk >~/join
+        lockstep cluster init --listen 10.77.0.2 --metrics 9400 --disk ~/disk
         """);
   }
 
