@@ -296,6 +296,11 @@ public final class SimDisk {
     return files.node(file) instanceof SimFile found && found.breakSector(offset);
   }
 
+  /** A second call undoes the first. False if the disk does not store this byte. */
+  boolean tryFlipBit(Path file, int offset) {
+    return files.node(file) instanceof SimFile found && found.tryFlipBit(offset);
+  }
+
   /** How long each try of a bad sector holds up an agent from now on. */
   public void badSectorNs(long durationNs) {
     badSectorNs = durationNs;

@@ -271,7 +271,11 @@ final class SimFile implements SimFileSystem.Node {
   }
 
   boolean flipBit(Random random) {
-    int at = random.nextInt(Math.max(1, Math.min(current.length(), durable.length())));
+    return tryFlipBit(random.nextInt(Math.max(1, Math.min(current.length(), durable.length()))));
+  }
+
+  /** False if the disk does not store this byte. */
+  boolean tryFlipBit(int at) {
     boolean stored = at < durable.length() && written.get(at / PAGE_BYTES);
     if (!stored || current.get(at, 1)[0] != durable.get(at, 1)[0]) {
       return false;

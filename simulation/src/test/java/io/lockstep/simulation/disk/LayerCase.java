@@ -21,6 +21,7 @@ import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.Loan;
+import io.lockstep.storage.store.ObjectAudit;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ObjectSync;
 import io.lockstep.storage.store.ObjectTable;
@@ -356,6 +357,10 @@ final class LayerCase {
     if (moves.nextBoolean()) {
       settle(subject);
     }
+    if (moves.nextBoolean()) {
+      // As in a repair, this object alone gets checksums for its holes.
+      table.object(subject.key).audit().learnHashes(origin, SPAN / BLOCK);
+    }
     for (Family family : families()) {
       Relocating next = new Relocating(layers, table, family, subject.key);
       relocating = next.isEmpty() ? relocating : next;
@@ -363,9 +368,43 @@ final class LayerCase {
   }
 
   private void advanceRelocation() throws IOException, Outcome {
+    Set<String> before = uncheckedZeros();
     if (relocating.step(this::syncIfPresent)) {
       relocating = null;
       relocations++;
+    }
+    assertThat(uncheckedZeros()).as("stored zeros without a checksum").isSubsetOf(before);
+  }
+
+  /** The blocks of zeros in layers whose damage an object would serve unnoticed. */
+  private Set<String> uncheckedZeros() throws IOException, Outcome {
+    Set<String> found = new LinkedHashSet<>();
+    for (long set : sets) {
+      for (Path layer : files(directories.layers(set))) {
+        byte[] bytes = disk.peek(layer, origin + SPAN);
+        for (int at = origin; at < bytes.length; at += BLOCK) {
+          if (bytes[at] == 0 && disk.tryFlipBit(layer, at)) {
+            try {
+              addIfUnnoticed(at, found);
+            } finally {
+              disk.tryFlipBit(layer, at);
+            }
+          }
+        }
+      }
+    }
+    return found;
+  }
+
+  private void addIfUnnoticed(int at, Set<String> found) throws IOException, Outcome {
+    for (Subject subject : subjects) {
+      byte[] expected = subject.model.now();
+      ObjectAudit audit = table.object(subject.key).audit();
+      if (at < expected.length
+          && audit.uncheckedBlock(at)[0] != expected[at]
+          && audit.wrongBlocks(at, 1).isEmpty()) {
+        found.add(subject.key + " at " + at);
+      }
     }
   }
 

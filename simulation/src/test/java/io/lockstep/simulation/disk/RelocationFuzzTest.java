@@ -58,6 +58,7 @@ class RelocationFuzzTest {
         Patch.of(Relocation.class, "withHead ? group.all : group.frozen", "group.all"),
         Patch.of(Relocation.class, "&& object.backing().changes() == changes", ""),
         Patch.of(Relocation.class, "layers.db().sync();", ""),
+        Patch.of(Relocation.class, "from[index] = BlockMap.HOLE;", ""),
         Patch.of(Relocation.class, "if (object.isUnsynced()) {", "if (false) {"),
         Patch.of("io.lockstep.storage.store.BlockMap", "&& layers[i] == from[i]", ""));
   }

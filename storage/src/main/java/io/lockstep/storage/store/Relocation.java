@@ -41,9 +41,11 @@ public final class Relocation {
    * @param all also has the blocks of the head
    * @param unchecked the blocks without a checksum. Only those with zeros move, and become holes:
    *     nothing would notice later damage to them.
+   * @param zeros the blocks that {@link #write} has filled with zeros
    */
   @SuppressWarnings("ArrayRecordComponent")
-  private record Group(long first, long[] frozen, long[] all, BitSet unchecked, Payload bytes) {}
+  private record Group(
+      long first, long[] frozen, long[] all, BitSet unchecked, BitSet zeros, Payload bytes) {}
 
   private final GrowingLayer target;
   private final Layers layers;
@@ -100,7 +102,7 @@ public final class Relocation {
     long[] frozen = layersOf(runs, first, movable.and(map::isFrozen));
     Payload bytes = object.read(first * BLOCK, (int) (end - first) * BLOCK);
     BitSet unchecked = new BitSet();
-    groups.add(new Group(first, frozen, all, unchecked, bytes));
+    groups.add(new Group(first, frozen, all, unchecked, new BitSet(), bytes));
     // Only a checksum shows that the bytes were read right.
     for (int i = 0; i < all.length; i++) {
       unchecked.set(i, all[i] != BlockMap.HOLE && !object.sums().isKnown(first + i));
@@ -156,6 +158,7 @@ public final class Relocation {
     BitSet data = new BitSet();
     for (int i = 0; i < group.all.length; i++) {
       data.set(i, group.all[i] != BlockMap.HOLE && !group.unchecked.get(i) && !isHole(group, i));
+      group.zeros.set(i, data.get(i) && isZero(group.bytes, i));
     }
     for (int from = data.nextSetBit(0); from >= 0; ) {
       int to = data.nextClearBit(from);
@@ -197,7 +200,14 @@ public final class Relocation {
     boolean withHead = isUntouched(object);
     RangeSet leftHead = new RangeSet();
     for (Group group : groups) {
-      BitSet moved = map.move(group.first, withHead ? group.all : group.frozen, target.number());
+      long[] from = (withHead ? group.all : group.frozen).clone();
+      // Some filesystems show a hole as data. A relative without its checksum keeps the hole.
+      for (int index : group.zeros.stream().toArray()) {
+        if (!object.sums().isKnown(group.first + index)) {
+          from[index] = BlockMap.HOLE;
+        }
+      }
+      BitSet moved = map.move(group.first, from, target.number());
       if (!moved.isEmpty()) {
         store(object, map);
       }

@@ -194,6 +194,25 @@ class LayersTest {
   }
 
   @Test
+  void relativeTakesNoStoredZerosWithoutTheirChecksum() throws Exception {
+    write(6 * BLOCK, 0, 2 * BLOCK);
+    StoredObject kept = newObject();
+    scatter(kept);
+    kept.forgetSums(6 * BLOCK, 7 * BLOCK);
+    long before = layerOf(kept, 6);
+
+    assertThat(relocate()).isOne();
+
+    assertThat(layerOf(kept, 6)).as("the unchecked block").isEqualTo(before);
+    assertThat(layerOf(kept, 7)).isEqualTo(layerOf(file, 7)).isNotEqualTo(before);
+    assertFilled(kept, 6 * BLOCK, 0, 2 * BLOCK);
+  }
+
+  private static long layerOf(StoredObject object, long block) throws IOException {
+    return object.backing().map().runs(block, block + 1).getFirst().layer();
+  }
+
+  @Test
   void relocationKeepsHolesZerosAndTimeAndNeedsNoMoreRoom() throws Exception {
     file.punch(BLOCK, 5 * BLOCK);
     write(6 * BLOCK, 0, BLOCK);
