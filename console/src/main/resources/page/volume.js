@@ -24,6 +24,7 @@ export function volume(frame) {
       tile("Scrubbed", ago(scrubbedMs, frame)),
       frame.page.mirrors.map((row) => mirror(frame, row)),
     ),
+    frame.page.mirrors.map(mirrorCause),
     plots(frame.page.load, "As its mounts see it"),
     el(".pair", snapshots(frame, summary.name), backups(frame, summary.backups)),
     el(".pair", replicas(frame.page.volume), mounts(frame.page.volume.mounts)),
@@ -37,10 +38,19 @@ export function volume(frame) {
 function mirror(frame, row) {
   if (!row.follower && row.state === "demoted") return tile("Demoted", "takes no writes");
   const age = ago(row.copyOfMs, frame);
-  return tile(row.follower ? `Copied to ${row.follower}` : "Copied from its source", [
+  return tile(
+    row.follower ? `Copied to ${row.follower}` : "Copied from its source",
     row.late ? badge(age, "warn") : age,
-    row.cause && el("span.muted", ` ${row.cause}`),
-  ]);
+  );
+}
+
+/**
+ * A cause is too long for a tile.
+ * @param {MirrorView} row
+ */
+function mirrorCause(row) {
+  const name = row.follower ? `The mirror at ${row.follower}` : "This mirror";
+  return row.cause && el("p", `${name} is held up: ${row.cause}`);
 }
 
 /**
