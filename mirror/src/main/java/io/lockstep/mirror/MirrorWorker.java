@@ -184,7 +184,9 @@ public final class MirrorWorker {
     String error =
         failure
             .getMessage()
-            .replaceFirst(code + "$", code.toLowerCase(Locale.ROOT).replace('_', ' '));
+            .replaceFirst(code + "$", code.toLowerCase(Locale.ROOT).replace('_', ' '))
+            // Both sites show this text, and would each apply a suggested command to themselves.
+            .replaceFirst(" \\(lockstep [^)]*\\)", "");
     try {
       masters.reportFailure(error);
       masters.end(served, error, "");

@@ -97,6 +97,7 @@ class MirrorFaultsIT extends TwoClusters {
     a.types("echo meanwhile >~/files/note && sync ~/files/note");
 
     b.finds("the mirror " + volume + " lags by", "10.77.0.1", "promote");
+    assertThat(status(b).path("cause").asString()).contains("source").doesNotContain("master list");
     a.finds("the mirror of " + volume + " at b-" + volume + " lags by", "", "link");
     for (Operator site : List.of(a, b)) {
       Await.untilAsserted(() ->
