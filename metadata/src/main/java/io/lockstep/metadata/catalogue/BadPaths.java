@@ -30,7 +30,7 @@ public final class BadPaths {
   /**
    * Whether a report counts only if the master cannot reach the member either.
    *
-   * @param machine of the mount that reports
+   * @param machine of the mount that reports; empty if it is not known yet
    * @param others whether other machines have the volume mounted
    */
   public boolean isDoubtful(
@@ -39,7 +39,8 @@ public final class BadPaths {
       return false;
     }
     complaints.values().removeIf(old -> nowNs - old.atNs > RECENT_NS);
-    Complaint last = complaints.put(daemon, new Complaint(machine, nowNs));
+    Complaint last =
+        machine.isEmpty() ? null : complaints.put(daemon, new Complaint(machine, nowNs));
     boolean alone = last == null || last.machine.equals(machine);
     return rules.doubtsMount(others && alone);
   }

@@ -225,7 +225,10 @@ public final class Sessions {
     }
   }
 
-  /** Whether other machines have the volume of this session mounted, too. */
+  /**
+   * Whether other machines may have the volume of this session mounted, too. A leader learns the
+   * machine of a session only from a renewal.
+   */
   public boolean isShared(long id) {
     synchronized (lock) {
       Session session = sessions.get(id);
@@ -234,8 +237,8 @@ public final class Sessions {
               .anyMatch(other ->
                   other.volume == session.volume
                       && other.kind != SessionKind.MIRROR_READER
-                      && !other.machine.isEmpty()
-                      && !other.machine.equals(session.machine));
+                      && other != session
+                      && (other.machine.isEmpty() || !other.machine.equals(session.machine)));
     }
   }
 

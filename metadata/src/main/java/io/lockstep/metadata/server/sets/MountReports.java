@@ -9,6 +9,7 @@ import io.lockstep.metadata.server.context.RepeatedLines;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.ReportMember;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,6 +21,9 @@ import org.slf4j.LoggerFactory;
 public final class MountReports {
   private static final Logger LOG = LoggerFactory.getLogger(MountReports.class);
 
+  /** For so long, a new leader may not have heard a daemon that runs. */
+  private static final long UNHEARD_NS = TimeUnit.SECONDS.toNanos(1);
+
   private final MasterContext ports;
   private final CallBacks callBacks;
   private final ReplicaSets board;
@@ -27,6 +31,7 @@ public final class MountReports {
   private final Sessions sessions;
   private final BadPaths paths;
   private final RepeatedLines lines = new RepeatedLines();
+  private final long beganNs;
 
   public MountReports(
       MasterContext ports,
@@ -41,6 +46,7 @@ public final class MountReports {
     this.daemons = daemons;
     this.sessions = sessions;
     this.paths = paths;
+    this.beganNs = ports.nowNs();
   }
 
   public void onReport(long session, ReportMember report, Consumer<Reply> then) {
@@ -71,7 +77,7 @@ public final class MountReports {
     boolean doubtful =
         member != null
             && report.getEpoch() == config.epoch()
-            && daemons.isAlive(member.daemon(), nowNs)
+            && (daemons.isAlive(member.daemon(), nowNs) || nowNs - beganNs < UNHEARD_NS)
             && paths.isDoubtful(member.daemon(), machine, sessions.isShared(session), code, nowNs);
     if (!doubtful) {
       take(report, code, then);
