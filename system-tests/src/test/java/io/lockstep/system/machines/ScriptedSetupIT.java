@@ -4,6 +4,7 @@ import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.Machines;
 import io.lockstep.system.rig.Operator;
@@ -67,7 +68,7 @@ class ScriptedSetupIT {
       differs(elm, joinAsClient, "it is a server, not the client laptop");
       differs(laptop, "lockstep cluster init --if-missing --listen 10.77.0.3", "not a server");
       oak.types("lockstep client revoke laptop");
-      assertThat(laptop.tries(joinAsClient).err()).contains("revoked");
+      Await.untilAsserted(() -> assertThat(laptop.tries(joinAsClient).err()).contains("revoked"));
     }
   }
 

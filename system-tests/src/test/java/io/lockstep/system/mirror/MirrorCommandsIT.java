@@ -5,6 +5,7 @@ import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.TestCluster.Said;
 import io.lockstep.tools.cluster.TokenText;
@@ -110,7 +111,7 @@ class MirrorCommandsIT extends TwoClusters {
     awaitEqual();
 
     at(a, "lockstep client revoke b-$v");
-    refuses(b, "lockstep mirror sync $v", "revoked");
+    Await.untilAsserted(() -> refuses(b, "lockstep mirror sync $v", "revoked"));
     at(b, follow + token(a, "new"));
     a.types("echo again >~/files/note");
     awaitEqual();
