@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, rmSync, unlinkSync, writeFileSync } from "node:fs";
+import { stripVTControlCharacters } from "node:util";
 import axe from "axe-core";
 import { LAUNCHER, maybeShoot, start, startBrowser, startConsole } from "./harness.js";
 
@@ -29,8 +30,15 @@ const appears = (selector, hasText) => page.locator(selector, { hasText }).first
 const disappears = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor({ state: "detached" });
 
 // All by keyboard.
-const follow = (name) => page.getByRole("link", { name, exact: true }).first().press("Enter");
 const press = (name) => page.getByRole("button", { name, exact: true }).press("Enter");
+const follow = (name) => leaveBy(page.getByRole("link", { name, exact: true }));
+
+/** The old page stays until the figures of the new one arrive. A key that is meant for the new one would be lost on it. */
+async function leaveBy(links) {
+  const old = await page.locator("main").elementHandle();
+  await links.first().press("Enter");
+  await page.waitForFunction((main) => !main.isConnected, old);
+}
 
 async function submit(fields) {
   for (const [name, text] of Object.entries(fields)) await page.fill(`dialog [name=${name}]`, text);
@@ -174,15 +182,16 @@ async function pictureDescendsAndItsNamesStayText() {
   mkdirSync(below("/runs"), { recursive: true });
   writeFileSync(below("/runs/large"), randomBytes(3 << 20), { flush: true });
   writeFileSync(below("/small"), randomBytes(1 << 20), { flush: true });
-  // The master learns the sizes a moment after the writes.
-  while (JSON.parse(lockstep(["du", `demo/${shown}`, "--now", "--output=json"])).total.bytes < 4 << 20);
+  // The master learns of each change a moment later.
+  const surveyedBytes = () => JSON.parse(lockstep(["du", `demo/${shown}`, "--now", "--output=json"])).total.bytes;
+  while (surveyedBytes() < 4 << 20);
   await follow("Volumes");
   await follow("demo");
   await follow("What fills it");
   await appears(".areas a", `${shown}/4 MiB`);
   await appears("[aria-label=Users] tr", "MiB");
   await inspect("space");
-  await page.locator(".areas a").first().press("Enter");
+  await leaveBy(page.locator(".areas a"));
   await appears("h1", `demo / ${shown}`);
   await appears(".areas div", "small1 MiB");
   await appears("[aria-label='Largest files'] tr", `demo/${shown}/runs/large3 MiB`);
@@ -191,6 +200,7 @@ async function pictureDescendsAndItsNamesStayText() {
   await follow("demo");
   await appears(".areas a", shown);
   for (const file of ["/runs/large", "/small"]) unlinkSync(below(file));
+  while (surveyedBytes() >= 1 << 20);
   await press("Survey again");
   await disappears(".areas a", shown);
 }
@@ -267,6 +277,19 @@ async function figuresTurnGreyWithoutMasterOrConsole() {
   await appears("h1", "The console does not answer");
 }
 
+async function take(step) {
+  try {
+    await step();
+    assert.deepEqual(complaints, []);
+    console.log(`${Math.round(process.uptime())} s: ${step.name}`);
+  } catch (error) {
+    console.log("The page says:", await page.innerText("body"), complaints);
+    // ConsoleIT begins its failure with the last line.
+    console.log(`${step.name}: ${stripVTControlCharacters(error.message).replace(/\s+/g, " ")}`);
+    throw error;
+  }
+}
+
 try {
   for (const step of [
     linkWorksOnce,
@@ -281,14 +304,8 @@ try {
     eventsNameTheOperatorAndStayText,
     ...(drains === "true" ? [diskDrainsToAnAddedOne] : []),
     figuresTurnGreyWithoutMasterOrConsole,
-  ]) {
-    await step();
-    assert.deepEqual(complaints, []);
-    console.log(`${Math.round(process.uptime())} s: ${step.name}`);
-  }
-} catch (error) {
-  console.log("The page says:", await page.innerText("body"), complaints);
-  throw error;
+  ])
+    await take(step);
 } finally {
   await browser.close();
 }

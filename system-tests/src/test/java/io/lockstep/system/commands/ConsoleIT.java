@@ -47,7 +47,8 @@ install_page_tools && HOME=$1 exec node "$top/console/src/test/js/browser.js" "$
                 pid("storage-2"),
                 System.getProperty("console.drains", "false")));
     System.out.print(said.out());
-    assertThat(said.exitCode()).as(said.err()).isZero();
+    String lastStep = said.out().lines().reduce("", (_, next) -> next);
+    assertThat(said.exitCode()).as("%s%n%s", lastStep, said.err()).isZero();
     // An orderly end would wait for the master, which the last step has killed.
     cluster.kill(TestCluster.MOUNT);
   }
