@@ -345,11 +345,7 @@ public final class MasterGroup implements RequestHandler {
                     calls.incrementAndGet(),
                     votes,
                     copies)),
-        () -> {
-          if (leads()) {
-            transport.restartAppenders();
-          }
-        },
+        transport::onChangeEnded,
         responder);
   }
 

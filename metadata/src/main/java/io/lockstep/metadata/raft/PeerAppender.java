@@ -3,6 +3,7 @@ package io.lockstep.metadata.raft;
 import io.lockstep.core.DaemonThreads;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.lang.reflect.Method;
 import java.util.Comparator;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -27,7 +28,8 @@ import org.slf4j.LoggerFactory;
  * already deleted the entries that the other master needs, it asks that master to install a
  * checkpoint instead.
  *
- * <p>Confined to the thread that Ratis starts for it, but for {@link #supersede}.
+ * <p>Confined to the thread that Ratis starts for it, but for {@link #supersede} and {@link
+ * #maybeEndJoin}.
  */
 final class PeerAppender extends LogAppenderBase {
   private static final Logger LOG = LoggerFactory.getLogger(PeerAppender.class);
@@ -63,6 +65,28 @@ final class PeerAppender extends LogAppenderBase {
    */
   void supersede() {
     superseded = true;
+  }
+
+  /**
+   * Tells Ratis that the other master is no longer new, if it belongs to the group. Ratis 3.3 notes
+   * this only for one that has joined with a vote, and forgets it when it restarts an appender.
+   * Each later join would wait for such a master, fail if it is down, and stop its appender.
+   */
+  void maybeEndJoin() {
+    FollowerInfo follower = getFollower();
+    if (getServer()
+            .getRaftConf()
+            .getPeer(follower.getId(), RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
+        == null) {
+      return;
+    }
+    try {
+      Method catchUp = follower.getClass().getDeclaredMethod("catchUp");
+      catchUp.setAccessible(true);
+      catchUp.invoke(follower);
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError("this version of Ratis ends a join in another way", e);
+    }
   }
 
   @Override

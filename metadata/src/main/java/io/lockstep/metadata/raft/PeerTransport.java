@@ -212,6 +212,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     // This master was elected just now, or a master joins.
     lease.begin(clock.nowNs());
     PeerAppender appender = new PeerAppender(division, state, follower);
+    appender.maybeEndJoin();
     PeerAppender former = appenders.put(follower.getId(), appender);
     if (former != null) {
       former.supersede();
@@ -219,18 +220,10 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     return appender;
   }
 
-  /**
-   * Sends the log again to members whose appenders Ratis 3.3 has stopped. When a master fails to
-   * join, Ratis also stops that of a master which has joined without a vote. That one would get its
-   * vote later, but never another entry.
-   */
-  void restartAppenders() {
-    appenders.forEach((master, appender) -> {
-      if (!appender.isRunning() && appenders.remove(master, appender)) {
-        // This starts none for a master outside of the group.
-        appender.getLeaderState().restart(appender);
-      }
-    });
+  /** A change of the group has ended, or failed. */
+  void onChangeEnded() {
+    appenders.values().removeIf(appender -> !appender.isRunning());
+    appenders.values().forEach(PeerAppender::maybeEndJoin);
   }
 
   /** Whether this master sends its log to that one. */

@@ -219,6 +219,35 @@ class GrowingGroupTest {
     Await.until("a master leads", () -> masters.values().stream().anyMatch(MasterRaft::leads));
   }
 
+  /** The leader must not wait for the lost one, as it does for a new one. */
+  @Test
+  void masterJoinsAfterTheLossOfOneThatHasReplacedAnother() throws Exception {
+    for (String name : List.of("m3", "m4")) {
+      start(name);
+      Await.until(name + " joins", () -> Replies.isOk(join(name).get()));
+    }
+    Request remove =
+        Request.newBuilder().setRemoveMaster(RemoveMaster.newBuilder().setMaster("m3")).build();
+    Await.until("m3 is removed", () -> Replies.isOk(ask(remove).get()));
+    masters.remove("m3:1").close();
+    joinAfterLossOf("m4");
+  }
+
+  @Test
+  void masterJoinsAfterTheLossOfOneWithoutAVote() throws Exception {
+    joinAfterLossOf("m2");
+  }
+
+  private void joinAfterLossOf(String lost) throws IOException {
+    masters.remove(lost + ":1").close();
+    // Until then, Ratis takes it for a new master that has just caught up.
+    Await.during(SILENCE, () -> assertThat(first.leads()).isTrue());
+    MasterRaft successor = start("m5");
+    Await.until("m5 joins", () -> Replies.isOk(join("m5").get()));
+    logEntries();
+    Await.until("m5 has caught up", () -> successor.appliedIndex() == first.appliedIndex());
+  }
+
   @Test
   void followerDoesNotNameALeaderThatItDoesNotHear() {
     // Without a vote it never stands for election, so Ratis keeps naming the leader.
