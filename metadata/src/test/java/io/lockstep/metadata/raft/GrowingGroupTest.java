@@ -58,6 +58,7 @@ class GrowingGroupTest {
   private final List<String> stopped = new CopyOnWriteArrayList<>();
   private volatile BooleanSupplier isCut = () -> false;
   private final AtomicBoolean losesAnswer = new AtomicBoolean();
+  private final AtomicBoolean breaksAppender = new AtomicBoolean();
   private long snapshotEntries = RaftOptions.SNAPSHOT_ENTRIES;
   private MasterRaft first;
   private volatile boolean refusesParts;
@@ -238,6 +239,19 @@ class GrowingGroupTest {
     joinAfterLossOf("m2");
   }
 
+  @Test
+  void masterJoinsAfterTheLossOfOneWhoseAppenderWasRestarted() throws Exception {
+    breaksAppender.set(true);
+    logEntries();
+    MasterRaft second = masters.get("m2:1");
+    Await.until("m2 has caught up", () -> second.appliedIndex() == first.appliedIndex());
+    assertThat(breaksAppender).as("the appender has failed").isFalse();
+    joinAfterLossOf("m2");
+
+    start("m2");
+    Await.until("all have caught up", () -> allExecuteEntriesAfter(first.appliedIndex() - 1));
+  }
+
   private void joinAfterLossOf(String lost) throws IOException {
     masters.remove(lost + ":1").close();
     // Until then, Ratis takes it for a new master that has just caught up.
@@ -402,6 +416,11 @@ class GrowingGroupTest {
             body.release();
             onReply.onReply(Replies.failure(ErrorCode.DISCONNECTED, "cut"), Payload.EMPTY);
           };
+      if (request.getRaftMessage().getKind() == RaftMessage.Kind.APPEND_ENTRIES
+          && breaksAppender.getAndSet(false)) {
+        payload.release();
+        throw new IllegalStateException("a planted fault");
+      }
       MasterRaft called = masters.get(address);
       if ((refusesParts && request.hasReadCheckpoint() && refusedParts.incrementAndGet() > 0)
           || isCut.getAsBoolean()
