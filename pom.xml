@@ -6,7 +6,7 @@
 
   <groupId>io.lockstep</groupId>
   <artifactId>lockstep</artifactId>
-  <version>0.6.0-SNAPSHOT</version>
+  <version>0.7.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>Lockstep</name>
   <description>A replicated filesystem in user space.</description>

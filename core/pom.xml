@@ -7,7 +7,7 @@
   <parent>
     <groupId>io.lockstep</groupId>
     <artifactId>lockstep</artifactId>
-    <version>0.6.0-SNAPSHOT</version>
+    <version>0.7.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>lockstep-core</artifactId>

@@ -5,7 +5,7 @@ tokenSecret: ""
 
 global:
   # As tools/package/image names it.
-  image: localhost/lockstep:0.6.0
+  image: localhost/lockstep:0.7.0
   imagePullSecrets: []
   # Of the image. Pods run only on such nodes. Empty: on all.
   architecture: ""

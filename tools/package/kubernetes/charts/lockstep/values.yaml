@@ -1,6 +1,6 @@
 global:
   # As tools/package/image names it.
-  image: localhost/lockstep:0.6.0
+  image: localhost/lockstep:0.7.0
   imagePullSecrets: []
   # That of the image. Pods stay away from other nodes. Empty: any node.
   architecture: ""

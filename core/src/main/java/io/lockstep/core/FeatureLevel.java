@@ -26,8 +26,11 @@ public final class FeatureLevel {
   /** Of version 0.6. */
   public static final int SIXTH = 6;
 
+  /** Of version 0.7. */
+  public static final int SEVENTH = 7;
+
   /** The highest level that this software knows. A new cluster begins at it. */
-  public static final int HIGHEST = SIXTH;
+  public static final int HIGHEST = SEVENTH;
 
   private FeatureLevel() {}
 

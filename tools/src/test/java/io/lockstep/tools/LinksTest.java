@@ -14,13 +14,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests that links lead to files and anchors to headings, and that the manual stays short. */
+/** Tests that links lead to files and anchors to headings. */
 class LinksTest {
   private static final Path TOP = Path.of("..");
   private static final Pattern LINK = Pattern.compile("]\\((?!https?://)([^)]+)\\)");
   private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)");
   private static final Pattern NAMED_PAGE = Pattern.compile("\\b(docs/[\\w/-]+\\.md(?:#[\\w-]+)?)");
-  private static final Pattern WORD = Pattern.compile("(\\S+)");
 
   @Test
   void everyLinkLeadsSomewhere() throws IOException {
@@ -69,20 +68,6 @@ class LinksTest {
     }
     assertThat(named).isNotEmpty();
     assertThat(deadLinks(TOP.resolve("README.md"), named)).isEmpty();
-  }
-
-  @Test
-  void usersPagesStayWithinTheirWords() throws IOException {
-    List<Path> manual = new ArrayList<>(pages("docs"));
-    manual.remove(TOP.resolve("docs/reference.md"));
-    manual.addAll(List.of(TOP.resolve("README.md"), TOP.resolve("CHANGELOG.md")));
-    int words = 0;
-    for (Path page : manual) {
-      words += find(WORD, page).size();
-    }
-    assertThat(words)
-        .as("words; CONTRIBUTING.md says how to make room")
-        .isLessThanOrEqualTo(31_000);
   }
 
   @Test

@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The version of Lockstep. Immutable. */
 public final class Version {
-  private static final String NUMBER = "0.6.0";
+  private static final String NUMBER = "0.7.0";
 
   /**
-   * Like {@code 0.6.0+20270131.120000.1a2b3c4d}: the number, the time of the sources, and a digest
+   * Like {@code 0.7.0+20270131.120000.1a2b3c4d}: the number, the time of the sources, and a digest
    * of them. Classes that are not part of a built product have {@code dev} after the plus.
    */
   public static final String TEXT = NUMBER + "+" + stamp(System.getenv("LOCKSTEP_DIST"));
