@@ -16,8 +16,8 @@ import java.util.List;
 
 /**
  * Takes over objects that storage daemons hold, after the names were restored from a backup. A file
- * of the backup gets the size and time of its object. An object without an inode becomes a file in
- * {@code lost+found}, or the segment that its label names (P26). Confined to one mutation.
+ * of the backup gets size, blocks and time of its object. An object without an inode becomes a file
+ * in {@code lost+found}, or the segment that its label names (P26). Confined to one mutation.
  */
 final class FoundObjects {
   private static final String DIRECTORY = "lost+found";
@@ -101,6 +101,7 @@ final class FoundObjects {
     RareBranch.RESTORE_DISCARDS_CUT_SEGMENT.reach();
     Inode segment = change.create(item.getInode(), root.volume(), FileType.REGULAR);
     segment.change().setSegment(true).setSet(set).setSize(item.getSize());
+    segment.setAllocated(item.hasAllocated(), item.getAllocated());
     change.transaction().put(KeyLayout.setIndex(set, segment.id()), KeyLayout.NOTHING);
     change.dropAllLinks(segment);
     return segment;
@@ -185,7 +186,7 @@ final class FoundObjects {
     if (inode.sizeToken().isOlderThan(token)) {
       attributes.setSizeToken(item.getToken());
     }
-    inode.setAllocated(false, 0);
+    inode.setAllocated(item.hasAllocated(), item.getAllocated());
     inode.wasChangedAt(item.getMtime());
   }
 

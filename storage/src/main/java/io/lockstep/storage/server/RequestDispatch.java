@@ -346,7 +346,10 @@ final class RequestDispatch {
         call,
         reply -> {
           reply.setListMarks(
-              listings.all(request.getSet(), request.getCursor(), request.getEntriesMax()));
+              request.getCountsBlocks()
+                  ? listings.withBlocks(
+                      request.getSet(), request.getCursor(), request.getEntriesMax())
+                  : listings.all(request.getSet(), request.getCursor(), request.getEntriesMax()));
           maybeTellHighest(request.getTellsHighest(), call, reply);
         });
   }

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Confined to the disk agent of the object.
  */
-final class ObjectBacking {
+final class ObjectBacking implements BlockSource {
   private static final int BLOCK = Limits.BLOCK_BYTES;
 
   /** The object whose bytes these are. */
@@ -110,16 +110,19 @@ final class ObjectBacking {
     return key;
   }
 
-  Path path() {
+  @Override
+  public Path path() {
     Check.that(inline == null, "object %s is inline, so its file means nothing", key);
     return path;
   }
 
-  boolean exists() {
+  @Override
+  public boolean exists() {
     return exists;
   }
 
-  long size() {
+  @Override
+  public long size() {
     return size;
   }
 
@@ -129,8 +132,8 @@ final class ObjectBacking {
     syncedSize = Math.min(syncedSize, now);
   }
 
-  /** Null if the object is plain. */
-  @Nullable BlockMap map() {
+  @Override
+  public @Nullable BlockMap map() {
     return map;
   }
 
@@ -306,8 +309,8 @@ final class ObjectBacking {
     return inline != null ? inline.size() : Files.size(path);
   }
 
-  /** Null unless the object is inline. */
-  @Nullable ObjectBytes inline() {
+  @Override
+  public @Nullable ObjectBytes inline() {
     return inline;
   }
 

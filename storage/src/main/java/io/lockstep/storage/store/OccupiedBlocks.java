@@ -11,10 +11,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Counts the blocks of an object that du and the quota see: those with data, and reserved ones.
- * Each count does a bounded amount of work. Confined to the disk agent of the object.
+ * Each count does a bounded amount of work. Confined to the thread that has made it.
  */
 public final class OccupiedBlocks {
   /** For a count of the whole object, which each post-op asks for. */
@@ -28,17 +29,40 @@ public final class OccupiedBlocks {
    */
   public record Total(long bytes, boolean atMost) {}
 
-  private final ObjectBacking backing;
+  private final BlockSource backing;
   private final Layers layers;
   private final RangeSet reserved;
 
   /** Whether the map had more runs than were looked at. */
   private boolean cutShort;
 
-  OccupiedBlocks(ObjectBacking backing, Layers layers, RangeSet reserved) {
+  OccupiedBlocks(BlockSource backing, Layers layers, RangeSet reserved) {
     this.reserved = reserved;
     this.backing = backing;
     this.layers = layers;
+  }
+
+  /** An object that no disk agent has loaded. Immutable. */
+  private record InFile(Path path, long size, @Nullable BlockMap map) implements BlockSource {
+    @Override
+    public boolean exists() {
+      return true;
+    }
+
+    @Override
+    public @Nullable ObjectBytes inline() {
+      return null;
+    }
+  }
+
+  /**
+   * Counts an object that is not inline, on any thread. Blocks. The count is right only if the
+   * object does not change meanwhile.
+   */
+  public static Total ofFile(Layers layers, ObjectKey key, Path file, long size)
+      throws IOException {
+    InFile object = new InFile(file, size, BlockMap.load(layers.db(), key));
+    return new OccupiedBlocks(object, layers, ReservedSpace.load(layers.db(), key)).total();
   }
 
   public Total total() {

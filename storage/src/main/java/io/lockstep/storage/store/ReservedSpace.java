@@ -205,17 +205,21 @@ public final class ReservedSpace {
 
   private RangeSet blocks() {
     if (loaded == null) {
-      loaded = new RangeSet();
-      try {
-        byte[] row = layers.db().reserved(key);
-        if (row != null && row.length > 0 && row[0] == VERSION) {
-          loaded = RangeSet.of(Regions.decode(ByteBuffer.wrap(row, 1, row.length - 1)).ranges());
-        }
-      } catch (IOException | Outcome e) {
-        LOG.warn("object {} has lost what fallocate has reserved: {}", key, e.getMessage());
-      }
+      loaded = load(layers.db(), key);
     }
     return loaded;
+  }
+
+  static RangeSet load(ReplicaDb db, ObjectKey key) {
+    try {
+      byte[] row = db.reserved(key);
+      if (row != null && row.length > 0 && row[0] == VERSION) {
+        return RangeSet.of(Regions.decode(ByteBuffer.wrap(row, 1, row.length - 1)).ranges());
+      }
+    } catch (IOException | Outcome e) {
+      LOG.warn("object {} has lost what fallocate has reserved: {}", key, e.getMessage());
+    }
+    return new RangeSet();
   }
 
   private void store() throws Outcome {

@@ -21,6 +21,7 @@ import io.lockstep.wire.message.ListSetInodes;
 import io.lockstep.wire.message.ListSetInodesReply;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
@@ -142,6 +143,7 @@ final class RestoredObjects {
                   ListObjects.newBuilder()
                       .setSet(config.set())
                       .setCursor(cursor)
+                      .setCountsBlocks(true)
                       .setEntriesMax(OBJECTS_PER_PAGE))
               .build();
       ports.askAll(members, member -> list, ports.times().memberCallNs(), this::onPages);
@@ -162,6 +164,7 @@ final class RestoredObjects {
       TreeMap<Long, ObjectState> objects = new TreeMap<>();
       Set<Long> written = new TreeSet<>();
       Token logged = Convert.token(record.getBackupToken());
+      FoundBlocks blocks = new FoundBlocks(ports.level());
       long last = last(inodes);
       for (Member member : members) {
         Reply reply = replies.get(member.id());
@@ -178,14 +181,16 @@ final class RestoredObjects {
         last = Math.min(last, last(reply.getListMarks()));
         for (ObjectState object : reply.getListMarks().getObjectsList()) {
           objects.merge(object.getInode(), object, RestoredObjects::witness);
+          blocks.add(object);
           if (logged.isOlderThan(Convert.token(object.getNewestToken()))) {
             written.add(object.getInode());
           }
         }
       }
       List<Long> doubted = doubted(objects, written, inodes.getRowsList(), last);
-      AdoptObjects found = compare(objects.headMap(last, true), inodes.getRowsList(), last);
-      log(found.toBuilder().addAllDoubted(doubted).build(), last);
+      AdoptObjects.Builder found = compare(objects.headMap(last, true), inodes.getRowsList(), last);
+      found.getItemsBuilderList().forEach(blocks::addTo);
+      adopt(found.addAllDoubted(doubted).build(), blocks, last);
     }
 
     /**
@@ -224,23 +229,45 @@ final class RestoredObjects {
           : !object.getTombstone() && !object.getHalfRepaired() && size(object) == known.getSize();
     }
 
-    private void log(AdoptObjects adopt, long last) {
+    private void adopt(AdoptObjects adopt, FoundBlocks blocks, long last) {
       if (adopt.getItemsCount() == 0 && adopt.getDoubtedCount() == 0) {
-        onCompared(last);
+        correct(adopt, blocks, last);
         return;
       }
       ports.log(
           LogOperation.newBuilder().setAdoptObjects(adopt),
           logged -> {
             recallNames(adopt);
-            if (Replies.isOk(logged)) {
-              onCompared(last);
-            } else if (Replies.code(logged) == ErrorCode.BUSY) {
-              next();
-            } else {
-              then.accept(false);
-            }
+            goOn(logged, () -> correct(adopt, blocks, last));
           });
+    }
+
+    private void correct(AdoptObjects adopted, FoundBlocks blocks, long last) {
+      RefreshInodes report = ports.read(state -> blocks.corrections(state, namespace, adopted));
+      if (report == null || report.getUpdatesCount() + report.getClosedCount() == 0) {
+        onCompared(last);
+        return;
+      }
+      ports.log(
+          LogOperation.newBuilder().setMutation(Request.newBuilder().setRefreshInodes(report)),
+          logged -> {
+            AdoptObjects.Builder counted = AdoptObjects.newBuilder();
+            report
+                .getUpdatesList()
+                .forEach(each -> counted.addItemsBuilder().setInode(each.getInode()));
+            recallNames(counted.build());
+            goOn(logged, () -> onCompared(last));
+          });
+    }
+
+    private void goOn(Reply logged, Runnable step) {
+      if (Replies.isOk(logged)) {
+        step.run();
+      } else if (Replies.code(logged) == ErrorCode.BUSY) {
+        next();
+      } else {
+        then.accept(false);
+      }
     }
 
     /** Running mounts may have cached the backup's sizes, or that there is no lost+found (P14). */
@@ -276,7 +303,7 @@ final class RestoredObjects {
     }
 
     /** Compares a page of objects with a page of inodes, up to {@code last}. */
-    private AdoptObjects compare(
+    private AdoptObjects.Builder compare(
         Map<Long, ObjectState> objects, List<ListSetInodesReply.Row> rows, long last) {
       AdoptObjects.Builder adopt = AdoptObjects.newBuilder().setSet(config.set());
 
@@ -317,7 +344,7 @@ final class RestoredObjects {
           adopt.addItems(item(object));
         }
       }
-      return adopt.build();
+      return adopt;
     }
 
     /** Two forked logs have given out this number (P31). The other file must keep its size. */
@@ -366,7 +393,9 @@ final class RestoredObjects {
       }
       Attributes known = ports.read(state -> namespace.attributes(state, object.getInode()));
       FileLayout told = object.getLabel().getLayout();
+      // A snapshot keeps the head of a deleted file without its layout.
       return known != null
+          && known.getNlink() > 0
           && (told.getChanges() > known.getLayout().getChanges()
               || told.getFloor() != known.getLayout().getFloor()
               || told.hasTail() != known.getLayout().hasTail()

@@ -7,6 +7,7 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.InlineRows;
 import io.lockstep.storage.store.Layers;
 import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.store.OccupiedBlocks;
 import io.lockstep.storage.store.Relatives;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
@@ -27,6 +28,11 @@ public final class Listings {
 
   /** Limit of rows that one page reads, so that a page with few hits ends too. */
   private static final int ROWS_MAX = 65_536;
+
+  /** A larger object may have many holes, so a page counts the blocks of only so many of them. */
+  private static final long SMALL_BYTES_MAX = 256 << 10;
+
+  private static final int LARGE_COUNTED_MAX = 32;
 
   private final ReplicaDb db;
   private final ReplicaDirectory directories;
@@ -51,6 +57,30 @@ public final class Listings {
   /** Lists all objects and tombstones. */
   public ListMarksReply all(long set, long cursor, int entriesMax) throws IOException, Outcome {
     return page(set, cursor, false, entriesMax, marks -> true);
+  }
+
+  /** As {@link #all}, with the blocks of each object. For a replica that is closed. */
+  public ListMarksReply withBlocks(long set, long cursor, int entriesMax)
+      throws IOException, Outcome {
+    ListMarksReply page = all(set, cursor, entriesMax);
+    ListMarksReply.Builder counted = ListMarksReply.newBuilder();
+    int large = 0;
+    for (ObjectState object : page.getObjectsList()) {
+      if (large == LARGE_COUNTED_MAX) {
+        return counted.build();
+      }
+      large += object.getSize() > SMALL_BYTES_MAX ? 1 : 0;
+      counted.addObjects(withBlocks(new ObjectKey(set, object.getInode()), object));
+    }
+    return counted.setEnd(page.getEnd()).build();
+  }
+
+  private ObjectState.Builder withBlocks(ObjectKey key, ObjectState object) throws IOException {
+    OccupiedBlocks.Total total =
+        object.getExists() && layers.inline().stat(key) == null
+            ? OccupiedBlocks.ofFile(layers, key, directories.object(key), object.getSize())
+            : new OccupiedBlocks.Total(Convert.wholeBlocks(object.getSize()), false);
+    return object.toBuilder().setAllocated(total.bytes()).setAllocatedAtMost(total.atMost());
   }
 
   private ListMarksReply page(
