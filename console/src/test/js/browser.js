@@ -134,7 +134,7 @@ async function killedDaemonAppearsHealsAndDisappears() {
 
 async function disksAndMachinesHavePages() {
   await appears(".heading", /room for [1-9].* of files with 3 replicas/);
-  await appears("[aria-label=Precautions]", /demo has no snapshot or backup.*the only master has no metadata backup/);
+  await appears("[aria-label=Precautions]", /demo has no snapshot or backup/);
   await inspect("precautions");
   await follow("storage-2");
   await appears(".heading", `${directory}/storage-2`);

@@ -20,6 +20,14 @@ import java.util.Arrays;
  * the bytes of each file that the header names, in its order; the header has their CRC32C
  * </pre>
  *
+ * <p>In an automatic backup, blocks of rows follow the header in place of files. An empty block is
+ * the last one. So the last four bytes are the CRC32C of all others, which storage daemons check.
+ *
+ * <pre>
+ * block: u32 size | rows in order of key, compressed (zlib) | u32 CRC32C of the backup up to here
+ * row:   u32 size | key | u32 size | value
+ * </pre>
+ *
  * <p>Immutable.
  */
 final class BackupFormat {
@@ -31,11 +39,15 @@ final class BackupFormat {
   private BackupFormat() {}
 
   static void writeHeader(BackupHeader header, OutputStream out) throws IOException {
+    out.write(header(header));
+  }
+
+  static byte[] header(BackupHeader header) {
     byte[] message = header.toByteArray();
     ByteBuffer bytes = ByteBuffer.allocate(START_BYTES + message.length + Integer.BYTES);
     bytes.put(KIND).putInt(FeatureLevel.of(header.getLevel())).putInt(message.length).put(message);
     bytes.putInt(Checksums.crc32c(bytes.array(), 0, START_BYTES + message.length));
-    out.write(bytes.array());
+    return bytes.array();
   }
 
   /**

@@ -11,6 +11,7 @@ import io.lockstep.metadata.raft.RestoredState;
 import io.lockstep.metadata.raft.StoppedLog;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.metadata.store.Replacement;
+import io.lockstep.metadata.store.RocksKvStore;
 import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.BackupHeader;
 import io.lockstep.wire.message.CheckpointFile;
@@ -28,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
 
 /**
  * Makes the directory of a master from a backup, or from the directory of a stopped master. The
@@ -59,14 +61,31 @@ public final class Restore {
 
   /** Reads the header of a backup. */
   public static Restore open(InputStream in) throws IOException {
-    BackupHeader header = BackupFormat.readHeader(in);
+    CheckedInputStream checked = new CheckedInputStream(in, new CRC32C());
+    BackupHeader header = BackupFormat.readHeader(checked);
     return new Restore(
         (store, acceptsDamage, progress) -> {
-          unpack(in, header, store, progress);
-          RestoredState.check(store, header.getTerm(), header.getIndex(), acceptsDamage);
+          if (header.getHasRows()) {
+            unpackRows(checked, store, progress);
+          } else {
+            unpack(in, header, store, progress);
+            RestoredState.check(store, header.getTerm(), header.getIndex(), acceptsDamage);
+          }
           return header;
         },
         header);
+  }
+
+  /** Reads a backup to its end, and fails unless it is whole and its checksums are right. */
+  public static void verify(InputStream in) throws IOException {
+    CheckedInputStream checked = new CheckedInputStream(in, new CRC32C());
+    BackupHeader header = BackupFormat.readHeader(checked);
+    if (header.getHasRows()) {
+      RowReader.read(checked, _ -> {});
+    }
+    for (CheckpointFile file : header.getFilesList()) {
+      copy(in, file, OutputStream.nullOutputStream(), _ -> {});
+    }
   }
 
   /**
@@ -131,8 +150,11 @@ public final class Restore {
     return header.getCluster();
   }
 
+  /** How many bytes {@link #run} will read; -1 = not known. */
   public long sizeBytes() {
-    return header.getFilesList().stream().mapToLong(CheckpointFile::getSize).sum();
+    return header.getHasRows()
+        ? -1
+        : header.getFilesList().stream().mapToLong(CheckpointFile::getSize).sum();
   }
 
   /**
@@ -200,32 +222,52 @@ public final class Restore {
     }
   }
 
+  private static void unpackRows(CheckedInputStream in, Path store, LongConsumer progress)
+      throws IOException {
+    try (RocksKvStore opened = RocksKvStore.open(store)) {
+      RowReader.read(
+          in,
+          block -> {
+            RowReader.put(block, opened);
+            progress.accept(block.length);
+          });
+    } catch (RocksKvStore.StoreFailure e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
   private static void unpack(InputStream in, BackupHeader header, Path store, LongConsumer progress)
       throws IOException {
     Files.createDirectory(store);
-    byte[] buffer = new byte[BUFFER_BYTES];
     for (CheckpointFile file : header.getFilesList()) {
       if (!CheckpointFiles.isPlain(file.getName())) {
         throw new IOException("the backup has a file with the name '" + file.getName() + "'");
       }
-      CRC32C crc = new CRC32C();
       try (OutputStream out = Files.newOutputStream(store.resolve(file.getName()))) {
-        long left = file.getSize();
-        while (left > 0) {
-          int length = in.readNBytes(buffer, 0, (int) Math.min(buffer.length, left));
-          if (length == 0) {
-            throw BackupFormat.cutOff();
-          }
-          crc.update(buffer, 0, length);
-          out.write(buffer, 0, length);
-          left -= length;
-          progress.accept(length);
-        }
+        copy(in, file, out, progress);
       }
-      if ((int) crc.getValue() != file.getCrc32C()) {
-        throw new IOException(
-            "the backup is damaged: the checksum of its part " + file.getName() + " is wrong");
+    }
+  }
+
+  private static void copy(
+      InputStream in, CheckpointFile file, OutputStream out, LongConsumer progress)
+      throws IOException {
+    byte[] buffer = new byte[BUFFER_BYTES];
+    CRC32C crc = new CRC32C();
+    long left = file.getSize();
+    while (left > 0) {
+      int length = in.readNBytes(buffer, 0, (int) Math.min(buffer.length, left));
+      if (length == 0) {
+        throw BackupFormat.cutOff();
       }
+      crc.update(buffer, 0, length);
+      out.write(buffer, 0, length);
+      left -= length;
+      progress.accept(length);
+    }
+    if ((int) crc.getValue() != file.getCrc32C()) {
+      throw new IOException(
+          "the backup is damaged: the checksum of its part " + file.getName() + " is wrong");
     }
   }
 }

@@ -102,6 +102,7 @@ public final class MasterState {
         Lineage.onStart(state, index, operation.getWallTimeNs());
       }
     }
+    LastChanges.note(state, entry, replies, index);
     return replies;
   }
 

@@ -37,6 +37,7 @@ final class Tables {
   static final byte STAMP = (byte) 0xc0; // -> u64, the newest stamp
   static final byte RESTORED_STAMP = (byte) 0xc1; // -> u64, the first stamp after the last restore
   static final byte DIRECTORY_AGE = (byte) 0xc2; // UUID -> DirectoryAge
+  static final byte LAST_CHANGE = (byte) 0xe3; // 0 or 1 -> u64: see LastChanges
   static final byte LINEAGE = (byte) 0xbc; // -> LineageRecord
   static final byte INODE_ORIGINS = (byte) 0xc3; // -> InodeOriginsRecord
 

@@ -145,14 +145,15 @@ final class Control {
   }
 
   private Reply status() {
-    return lead.accounts.addWarnings(
+    Reply status =
         lead.status.cluster(
             name.cluster(),
             name.version(),
             name.address().get(),
             lead.sizes.rows(),
             lead.restored,
-            lead.leaseRoom.isShort()));
+            lead.leaseRoom.isShort());
+    return lead.accounts.addWarnings(lead.backups.addTo(status));
   }
 
   /** A clone begins on the disks of its origin, so a class of its own only has to exist. */

@@ -197,6 +197,7 @@ final class Heartbeats {
       reply.setRegister(true);
     } else if (Replies.isOk(outcome)) {
       daemons.onHeartbeat(said, context.nowNs());
+      lead.backups.onHeartbeat(said);
       reply.setRoomCanCome(lead.deleted.onHeartbeat(id, said.getAwaitsRoom()));
       lead.stamps.onStored(id, said.getMemory().getOwn().getStamp());
       reply.setStamp(lead.stamps.of(id));

@@ -14,6 +14,7 @@ import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
+import io.lockstep.metadata.server.backups.AutomaticBackups;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.names.InodeIndexer;
 import io.lockstep.metadata.server.names.Reaper;
@@ -102,6 +103,7 @@ final class Leadership {
   final OldCopies oldCopies;
   final ReplicaOrders replicaOrders;
   final SpaceSurveys surveys;
+  final AutomaticBackups backups;
   final AccountKeeper accounts;
   private final Sessions sessions;
   private final Reaper reaper;
@@ -164,6 +166,7 @@ final class Leadership {
     reports = new MountReports(context, callBacks, sets, daemons, sessions, new BadPaths(rules));
     reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
     indexer = new InodeIndexer(context);
+    backups = new AutomaticBackups(context, lasting.threads(), daemons, lasting.name().cluster());
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
     roomMaker = new RoomMaker(context, snapshots, sets, daemons);
@@ -212,6 +215,7 @@ final class Leadership {
     context.close();
     admission.close();
     surveys.close();
+    backups.close();
     lasting.delegations().end();
     sessions.pushToAll(Push.newBuilder().setLeadEnded(true).build());
   }
@@ -236,6 +240,7 @@ final class Leadership {
     accounts.tick();
     placement.tick();
     sizes.tick();
+    backups.tick();
     surveys.tick(lasting.room().isClosed());
     leaseRoom.onTick(context.nowNs());
     tickSnapshots();

@@ -365,6 +365,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     return leading;
   }
 
+  /** Whether an automatic backup has pinned a state (P53). Call it on the master agent. */
+  public boolean isBackingUp() {
+    return lead != null && lead.backups.isUnderWay();
+  }
+
   /** The entries and operations that this process proposed. They show how well it packs them. */
   public GroupCommit.Counts commitCounts() {
     return commit.counts();
@@ -384,6 +389,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     // The agent has ended, so this thread may touch its state.
     if (lead != null) {
       lead.surveys.close();
+      lead.backups.close();
     }
     raft.close();
   }

@@ -66,6 +66,13 @@ public final class MasterNode {
     return running;
   }
 
+  /** The states that somebody still reads, but for the one of an automatic backup (I9). */
+  int pinned() {
+    return running == null
+        ? 0
+        : running.pins().open() - (metadata != null && metadata.isBackingUp() ? 1 : 0);
+  }
+
   /** Whether this master leads for sure, and serves. */
   boolean isLeading() {
     return host.isUp() && metadata != null && metadata.isLeading() && running.hasLease();

@@ -214,7 +214,7 @@ public final class MasterNodes {
   public int pinned() {
     int open = 0;
     for (MasterNode node : nodes) {
-      open += node.log() == null ? 0 : node.log().pins().open();
+      open += node.pinned();
     }
     return open;
   }

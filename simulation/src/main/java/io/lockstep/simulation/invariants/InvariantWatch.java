@@ -112,7 +112,7 @@ public final class InvariantWatch implements Part {
     daemons.put(node.host().name(), watches);
   }
 
-  /** I9: nothing in the master reads a state for longer than an event. */
+  /** I9: nothing in the master but an automatic backup reads a state for longer than an event. */
   private void afterEvent() {
     if (cluster.masters().pinned() > 0) {
       violated("master", "I9 a state is still pinned after the event that read it");

@@ -17,6 +17,7 @@ import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.relay.Relay;
 import io.lockstep.storage.server.repair.Scrubber;
 import io.lockstep.storage.server.repair.StaleMarks;
+import io.lockstep.storage.server.replicas.BackupKeeper;
 import io.lockstep.storage.server.replicas.Census;
 import io.lockstep.storage.server.replicas.ConfigKeeper;
 import io.lockstep.storage.server.replicas.LayerSweeper;
@@ -100,6 +101,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final Scrubber scrubber;
   private final QuarantineKeeper quarantine;
   private final Census census;
+  private final BackupKeeper backups;
   private final LeftoverSweeper leftovers;
   private final Heals heals;
   private final Set<Long> inStep = new HashSet<>();
@@ -133,6 +135,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.admission = new Admission(context, configs, new RequestDispatch(context, listings, relay));
     this.staleMarks = new StaleMarks(context);
     this.census = new Census(context);
+    this.backups = new BackupKeeper(context);
     this.heals = new Heals(context, master, configs, listings, replicas);
     this.scrubber = new Scrubber(context, listings);
     context.layers().trash().runOn(context::onIo);
@@ -353,6 +356,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             onFatal);
     registration.holdWhile(down);
     registration.whenOld(() -> oldCopy = true);
+    registration.reportBackupsOf(backups);
+    backups.start();
     registration.start();
     leftovers.start();
     new SpaceGauge(context).start();
@@ -479,6 +484,10 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
         if (!context.onIo(() -> quarantine.list(responder))) {
           responder.fail(ErrorCode.CLOSING, "the storage daemon is closing");
         }
+      }
+      case STORE_BACKUP_PART -> {
+        payload.release();
+        backups.store(request.getStoreBackupPart(), responder::reply);
       }
       case READ_OBJECTS -> ReadBundle.unpack(request, payload, responder, this::serve);
       case WRITE_OBJECTS -> WriteBundle.unpack(request, payload, responder, this::serve);

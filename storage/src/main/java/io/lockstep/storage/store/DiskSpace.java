@@ -130,6 +130,11 @@ public final class DiskSpace {
     }
   }
 
+  /** The same, but negative by as much as the reserve lacks. */
+  long spareBytes(long nowNs) throws IOException {
+    return free(0, nowNs) - reserveBytes;
+  }
+
   /** The space used by all files on the disk, when the disk was last asked. */
   public long usedBytes() {
     lock.lock();

@@ -32,7 +32,7 @@ import java.util.concurrent.locks.ReentrantLock;
  */
 public final class StorageDirectory implements AutoCloseable {
   /** Only the daemon's user may read the directory. */
-  private static final FileAttribute<?> PRIVATE =
+  static final FileAttribute<?> PRIVATE =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
   private static final String IDENTITY = "identity";

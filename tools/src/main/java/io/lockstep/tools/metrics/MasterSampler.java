@@ -9,6 +9,7 @@ import io.lockstep.wire.OwnCalls;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.RequestTallies;
 import io.lockstep.wire.message.AccountRow;
+import io.lockstep.wire.message.AutomaticBackupsRow;
 import io.lockstep.wire.message.BackupRow;
 import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -106,6 +107,9 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
         alive.add(daemon.getDaemon());
       }
     }
+    if (status.hasAutomaticBackups()) {
+      putMetadataBackups(sample, status.getAutomaticBackups());
+    }
     status.getMirrorsList().forEach(row -> putMirror(sample, row));
     for (VolumeRow volume : status.getVolumesList()) {
       Labels labels = Labels.of("volume", volume.getName());
@@ -124,6 +128,14 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
         sample.put(Metric.REPLICAS, ofSet, volume.getReplicas());
         sample.put(Metric.REPLICAS_IN_STEP, ofSet, set.getOpen() ? inStep : 0);
       }
+    }
+  }
+
+  private static void putMetadataBackups(Sample sample, AutomaticBackupsRow row) {
+    sample.put(Metric.METADATA_BACKUP_OVERDUE, Labels.EMPTY, row.getOverdue());
+    if (row.getNewest().getIndex() != 0) {
+      long ageSeconds = System.currentTimeMillis() / 1000 - row.getNewest().getTakenSeconds();
+      sample.put(Metric.METADATA_BACKUP_AGE_SECONDS, Labels.EMPTY, ageSeconds);
     }
   }
 

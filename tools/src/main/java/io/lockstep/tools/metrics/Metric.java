@@ -42,6 +42,11 @@ enum Metric {
       Type.GAUGE, "The time since the last complete backup. Absent before the first."),
   BACKUP_FAILED(Type.GAUGE, "1 if the last run of this backup has failed, else 0."),
   BACKUP_OVERDUE(Type.GAUGE, "1 if a scheduled backup is late by half its interval, else 0."),
+  METADATA_BACKUP_AGE_SECONDS(
+      Type.GAUGE,
+      "The age of the newest automatic metadata backup. It also grows while nothing changes."),
+  METADATA_BACKUP_OVERDUE(
+      Type.GAUGE, "1 if an automatic metadata backup is late by half an hour, else 0."),
   MIRROR_LAG_SECONDS(
       Type.GAUGE,
       "The age of a mirror's newest copy, or the time without one. At the source, the label follower names the mirror."),

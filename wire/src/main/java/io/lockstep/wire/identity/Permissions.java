@@ -105,6 +105,7 @@ public final class Permissions {
           ENSURE_REPLICA,
           DELETE_REPLICA,
           ADOPT_CONFIG,
+          STORE_BACKUP_PART,
           CALL_BACK ->
           MASTER;
 

@@ -562,6 +562,11 @@ public final class Daemons {
     return daemon != null && daemon.heard && nowNs - daemon.heardNs <= heardNs;
   }
 
+  /** Whether the daemon is alive, and is not being removed. */
+  public boolean isStaying(UUID id, long nowNs) {
+    return isAlive(id, nowNs) && !daemons.get(id).record.hasRetirement();
+  }
+
   /** The rows of the cluster status, sorted by name. */
   public List<DaemonRow> rows(long nowNs) {
     return daemons.values().stream()

@@ -64,6 +64,7 @@ public final class Registration {
 
   private boolean stopped;
   private boolean levelFailed;
+  private Consumer<DaemonHeartbeat.Builder> backups = _ -> {};
   private BooleanSupplier down = () -> false;
 
   /** True while a registration is on its way or waits for a retry: there is never a second one. */
@@ -129,6 +130,11 @@ public final class Registration {
   /** Sends nothing while this holds, so that the master counts the daemon as away. */
   public void holdWhile(BooleanSupplier isDown) {
     down = isDown;
+  }
+
+  /** Has the heartbeats name the newest metadata backup on this disk. */
+  public void reportBackupsOf(BackupKeeper keeper) {
+    backups = keeper::describe;
   }
 
   /** Sets who learns that the directory is an old copy, whose registration may take long. */
@@ -315,10 +321,12 @@ public final class Registration {
     if (down.getAsBoolean()) {
       return;
     }
+    DaemonHeartbeat.Builder heartbeat = DaemonHeartbeat.newBuilder();
+    backups.accept(heartbeat);
     master.ask(
         Request.newBuilder()
             .setDaemonHeartbeat(
-                DaemonHeartbeat.newBuilder()
+                heartbeat
                     .setDaemon(Convert.message(context.data().daemon()))
                     .setIncarnation(context.data().incarnation())
                     .setCapacityBytes(context.space().capacityBytes())

@@ -205,6 +205,7 @@ public final class Examination {
     SurplusViews.findings(moves, cluster.words()).forEach(this::add);
     List<ReadyFile> mounts = MountRecord.ofCluster(ClusterDirectory.state(), status.getCluster());
     LocalDiagnosis.keepers(mounts).forEach(this::add);
+    BackupFindings.overdue(status.getAutomaticBackups(), cluster.words()).ifPresent(this::add);
     VersionGaps.of(status, view.masters()).forEach(this::add);
     found.addAll(
         ExpiryFindings.ofClients(Clients.list(connection), Instant.now(), cluster.words()));

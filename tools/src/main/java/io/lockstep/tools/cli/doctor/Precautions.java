@@ -43,6 +43,7 @@ public final class Precautions {
     live.stream()
         .filter(row -> 2 * row.getMinReplicas() <= row.getReplicas())
         .forEach(row -> found.add(fewReplicas(row, cluster)));
+    BackupFindings.failing(answers.status().getAutomaticBackups(), cluster).ifPresent(found::add);
     shortOfHeap(answers.status()).ifPresent(found::add);
     answers.status().getHeldVolumesList().forEach(row -> found.add(held(row, cluster)));
     try {
@@ -57,6 +58,7 @@ public final class Precautions {
                 "see lockstep help snapshot schedule"));
       }
       if (!used.isEmpty()
+          && !answers.status().hasAutomaticBackups()
           && answers.view().masters().size() == 1
           && !hasMetadataBackup(connection)) {
         found.add(
