@@ -345,7 +345,7 @@ public final class MasterGroup implements RequestHandler {
                     calls.incrementAndGet(),
                     votes,
                     copies)),
-        transport::onChangeEnded,
+        () -> transport.onChangeEnded(division),
         responder);
   }
 

@@ -2,6 +2,7 @@ package io.lockstep.metadata.raft;
 
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.Clock;
+import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Shell;
@@ -27,7 +28,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.protocol.ClientId;
-import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroup;
@@ -37,7 +37,6 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.protocol.exceptions.LeaderNotReadyException;
 import org.apache.ratis.protocol.exceptions.NotLeaderException;
-import org.apache.ratis.server.DivisionProperties;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
@@ -131,6 +130,7 @@ public final class MasterRaft implements ReplicatedLog {
     Checkpoints checkpoints = new Checkpoints(directory.state());
     if (logCheck.passes()) {
       StateRepair.dropCoveredLog(directory, checkpoints.newest());
+      syncLog(directory);
     }
     this.copies = new AgentThread("master-copies", clock, COPIES_WAITING_MAX, events::onFailure);
     this.pace = new AgentThread("master-backoff", clock, 1, events::onFailure);
@@ -189,9 +189,22 @@ public final class MasterRaft implements ReplicatedLog {
     state.limitLog(options.snapshotBytes(), () -> copies.schedule(0, this::shortenLog));
   }
 
+  /**
+   * Ratis takes all entries that it reads at a start for flushed (P52). But a process that was
+   * killed may have left the last ones in the kernel's cache alone.
+   */
+  private static void syncLog(MasterDirectory directory) throws IOException {
+    Map.Entry<Long, Path> last = LogRepair.segments(directory).lastEntry();
+    if (last != null) {
+      DurableFiles.sync(last.getValue());
+      DurableFiles.sync(RaftSeals.of(directory.path(), directory.cluster()).directory());
+    }
+  }
+
   private void syncVote() throws IOException {
-    RaftStorageMetadata vote =
-        server.getDivision(group).getRaftStorage().getMetadataFile().getMetadata();
+    RaftServer.Division division = server.getDivision(group);
+    RatisInternals.storeVote(division);
+    RaftStorageMetadata vote = division.getRaftStorage().getMetadataFile().getMetadata();
     RaftSeals.of(directory.path(), directory.cluster())
         .syncVote(vote.getTerm(), vote.getVotedFor().toString());
   }
@@ -308,7 +321,7 @@ public final class MasterRaft implements ReplicatedLog {
       watch.askLater();
       logScrub.lookLater(checks);
       threads.watchElections(pace);
-      adaptElections(server.getDivision(group).properties());
+      adaptElections(server.getDivision(group));
     } catch (RuntimeException e) {
       // Ratis wraps a refusal by this check.
       logCheck.refuseDamage();
@@ -316,9 +329,9 @@ public final class MasterRaft implements ReplicatedLog {
     }
   }
 
-  private void adaptElections(DivisionProperties running) {
+  private void adaptElections(RaftServer.Division running) {
     transport.backoff().onTick();
-    RaftSettings.setElectionMax(running, transport.backoff().timeoutNs());
+    RatisInternals.setElectionMax(running, transport.backoff().timeoutNs());
     pace.schedule(ElectionBackoff.TICK_NS, () -> adaptElections(running));
   }
 
@@ -383,9 +396,7 @@ public final class MasterRaft implements ReplicatedLog {
             .setType(RaftClientRequest.writeRequestType())
             .build();
     try {
-      // The server would first hand the request to one more thread.
-      ((RaftClientAsynchronousProtocol) server.getDivision(group))
-          .submitClientRequestAsync(request)
+      RatisInternals.submit(server.getDivision(group), request)
           .whenComplete((reply, failure) -> onDone(proposal, reply, failure));
     } catch (IOException | RuntimeException e) {
       // Ratis throws either kind while it closes.

@@ -3,7 +3,6 @@ package io.lockstep.metadata.raft;
 import io.lockstep.core.DaemonThreads;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.lang.reflect.Method;
 import java.util.Comparator;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -12,6 +11,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
@@ -74,18 +74,9 @@ final class PeerAppender extends LogAppenderBase {
    */
   void maybeEndJoin() {
     FollowerInfo follower = getFollower();
-    if (getServer()
-            .getRaftConf()
-            .getPeer(follower.getId(), RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
-        == null) {
-      return;
-    }
-    try {
-      Method catchUp = follower.getClass().getDeclaredMethod("catchUp");
-      catchUp.setAccessible(true);
-      catchUp.invoke(follower);
-    } catch (ReflectiveOperationException e) {
-      throw new LinkageError("this version of Ratis ends a join in another way", e);
+    RaftConfiguration group = getServer().getRaftConf();
+    if (group.getPeer(follower.getId(), RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER) != null) {
+      RatisInternals.endJoin(follower);
     }
   }
 

@@ -103,7 +103,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   private final ThreadPoolExecutor incoming;
   private volatile String ownAddress = "";
   private final AtomicLong orders = new AtomicLong();
-  private final AtomicBoolean installing = new AtomicBoolean();
+  private final AppendGate gate = new AppendGate();
   private final AtomicBoolean electionsPaused = new AtomicBoolean();
   private volatile RaftServer server;
   private volatile LogGuard guard;
@@ -220,10 +220,18 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     return appender;
   }
 
-  /** A change of the group has ended, or failed. */
-  void onChangeEnded() {
-    appenders.values().removeIf(appender -> !appender.isRunning());
-    appenders.values().forEach(PeerAppender::maybeEndJoin);
+  /**
+   * A change of the group has ended, or failed. Ratis fails if a join ends while it checks the
+   * progress of that join, so this takes its lock.
+   */
+  void onChangeEnded(RaftServer.Division division) {
+    RatisInternals.locked(
+        division,
+        () -> {
+          appenders.values().removeIf(appender -> !appender.isRunning());
+          appenders.values().forEach(PeerAppender::maybeEndJoin);
+          return null;
+        });
   }
 
   /** Whether this master sends its log to that one. */
@@ -279,6 +287,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
 
   private RequestVoteReplyProto askForVote(RequestVoteRequestProto request) throws IOException {
     guard.checkCandidate();
+    gate.checkCandidate();
     if (!request.getPreVote()) {
       long beganNs = clock.nowNs();
       durable.onVote(request.getCandidateTerm());
@@ -520,18 +529,10 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
   }
 
   private RaftFrame install(RaftServer ratis, RaftFrame asked) throws IOException {
-    // Ratis writes a file with each of these messages, and an earlier one may still be at it.
-    if (!installing.compareAndSet(false, true)) {
-      throw new IOException("it is still busy with an earlier message");
-    }
-    try {
-      InstallSnapshotRequestProto request = InstallSnapshotRequestProto.parseFrom(asked.message());
-      return RaftFrame.of(
-          Kind.INSTALL_SNAPSHOT,
-          ratis.installSnapshot(withoutKnownGroup(ratis, request)).toByteArray());
-    } finally {
-      installing.set(false);
-    }
+    InstallSnapshotRequestProto request = InstallSnapshotRequestProto.parseFrom(asked.message());
+    return RaftFrame.of(
+        Kind.INSTALL_SNAPSHOT,
+        gate.install(ratis, withoutKnownGroup(ratis, request)).toByteArray());
   }
 
   /**
@@ -557,7 +558,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     long begun =
         votes.beginAppend(asked.head().getMaster(), asked.head().getOrder(), clock.nowNs());
     backoff.onAppend(request.getLeaderTerm(), clock.nowNs());
-    AppendEntriesReplyProto reply = ratis.appendEntries(request);
+    AppendEntriesReplyProto reply = gate.append(ratis, request);
     durable.onLeader(request.getLeaderTerm());
     pauseElectionsWithoutAVote(ratis, request.getServerRequest());
     boolean bound = reply.getResult() != AppendResult.NOT_LEADER && votes.binds(begun);

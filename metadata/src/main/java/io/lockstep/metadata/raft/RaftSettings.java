@@ -4,12 +4,10 @@ import static io.lockstep.metadata.raft.ElectionBackoff.ELECTION_MAX_NS;
 import static io.lockstep.metadata.raft.ElectionBackoff.ELECTION_NS;
 
 import io.lockstep.metadata.store.MasterDirectory;
-import java.lang.reflect.Field;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.server.DivisionProperties;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
@@ -60,6 +58,7 @@ final class RaftSettings {
     RaftServerConfigKeys.Write.setByteLimit(p, SizeInBytes.valueOf("16MB"));
     // The next leader's first entry determines the commit index; writing it would cost syncs.
     RaftServerConfigKeys.Log.setLogMetadataEnabled(p, false);
+    // With this, Ratis confirms a longer repeat of an append, and drops its further entries.
     RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(p, false);
     RaftServerConfigKeys.Log.Appender.setWaitTimeMin(p, millis(0));
     // A master that is behind copies a checkpoint itself; Ratis sends no files.
@@ -89,20 +88,6 @@ final class RaftSettings {
    */
   static void forGroup(RaftProperties p) {
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, nanos(ELECTION_NS));
-  }
-
-  /**
-   * Changes the longest election timeout of a running group. Ratis 3.3 reads this field at each
-   * use, but has no method to set it.
-   */
-  static void setElectionMax(DivisionProperties running, long timeoutNs) {
-    try {
-      Field field = running.getClass().getDeclaredField("rpcTimeoutMax");
-      field.setAccessible(true);
-      field.set(running, nanos(timeoutNs));
-    } catch (ReflectiveOperationException e) {
-      throw new LinkageError("this version of Ratis keeps its election timeout elsewhere", e);
-    }
   }
 
   private static TimeDuration nanos(long count) {

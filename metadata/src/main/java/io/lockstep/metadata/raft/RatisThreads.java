@@ -2,9 +2,6 @@ package io.lockstep.metadata.raft;
 
 import io.lockstep.core.Agent;
 import java.io.IOException;
-import java.lang.reflect.Field;
-import java.util.Arrays;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
@@ -17,9 +14,6 @@ import org.apache.ratis.server.RaftServer;
  */
 final class RatisThreads {
   private static final long LOOK_NS = TimeUnit.SECONDS.toNanos(1);
-
-  /** Room for the threads that start between counting and listing. */
-  private static final int SPARE_THREADS = 64;
 
   private final RaftServer.Division division;
   private final BooleanSupplier electionsPaused;
@@ -42,9 +36,8 @@ final class RatisThreads {
    * executor has one thread, so a second task runs when the writer has ended.
    */
   void watchLogWriter() {
-    Object writer = field(division.getRaftLog(), "fileLogWorker");
     try {
-      ((Executor) field(writer, "workerThreadExecutor")).execute(this::onLogWriterEnded);
+      RatisInternals.logWriter(division).execute(this::onLogWriterEnded);
     } catch (RejectedExecutionException e) {
       onLogWriterEnded();
     }
@@ -73,32 +66,13 @@ final class RatisThreads {
 
   /** Ratis changes the role and starts its thread under this lock. */
   private boolean isConfirmed() {
-    synchronized (division) {
-      return hasAbandonedElection();
-    }
+    return RatisInternals.locked(division, this::hasAbandonedElection);
   }
 
   private boolean hasAbandonedElection() {
     return division.getInfo().isCandidate()
         && !electionsPaused.getAsBoolean()
-        && !runsElection()
+        && !RatisInternals.runsElection(division)
         && division.getInfo().isAlive();
-  }
-
-  private boolean runsElection() {
-    ThreadGroup group = division.getThreadGroup();
-    Thread[] threads = new Thread[group.activeCount() + SPARE_THREADS];
-    return Arrays.stream(threads, 0, group.enumerate(threads))
-        .anyMatch(thread -> thread.getName().contains("LeaderElection"));
-  }
-
-  private static Object field(Object owner, String name) {
-    try {
-      Field field = owner.getClass().getDeclaredField(name);
-      field.setAccessible(true);
-      return field.get(owner);
-    } catch (ReflectiveOperationException e) {
-      throw new LinkageError("this version of Ratis writes its log in another way", e);
-    }
   }
 }

@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
@@ -84,7 +85,7 @@ class PeerTransportTest {
         fixed(
             DivisionInfo.class,
             Map.of("getLifeCycleState", LifeCycle.State.RUNNING, "getCurrentTerm", 5L));
-    RaftLog log = fixed(RaftLog.class, Map.of("getNextIndex", 0L));
+    RaftLog log = fixed(RaftLog.class, Map.of("getNextIndex", 0L, "getFlushIndex", 0L));
     transport.setGuard(
         new LogGuard(
             Path.of("m1"),
@@ -103,13 +104,15 @@ class PeerTransportTest {
                 "getId",
                 RaftPeerId.valueOf("m1"),
                 "getDivision",
-                fixed(RaftServer.Division.class, Map.of("getRaftConf", group, "getInfo", info)),
+                fixed(
+                    RaftServer.Division.class,
+                    Map.of("getRaftConf", group, "getInfo", info, "getRaftLog", log)),
                 "requestVote",
                 granted,
                 "startLeaderElection",
                 StartLeaderElectionReplyProto.getDefaultInstance(),
-                "appendEntries",
-                AppendEntriesReplyProto.getDefaultInstance())));
+                "appendEntriesAsync",
+                CompletableFuture.completedFuture(AppendEntriesReplyProto.getDefaultInstance()))));
     log("old:1");
   }
 
