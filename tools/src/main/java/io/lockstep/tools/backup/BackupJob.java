@@ -57,6 +57,11 @@ public record BackupJob(
     return Collections.unmodifiableMap(keep);
   }
 
+  /** Whether the backup is made by hand and without rules, so that no later rule removes it. */
+  boolean isSpared() {
+    return everySeconds == 0 && keep.isEmpty();
+  }
+
   /** Intervals count from 1970 in UTC, so that backups do not drift. */
   long interval(long timeMs) {
     return timeMs / 1000 / everySeconds;

@@ -20,6 +20,7 @@ import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -287,8 +288,14 @@ public final class BackupRun {
       Optional<StoredBackup> parent)
       throws UserError, IOException, Outcome {
     List<String> tags =
-        List.of(
-            StoredBackup.OURS, StoredBackup.VOLUME + job.volume(), StoredBackup.ORIGIN + origin);
+        new ArrayList<>(
+            List.of(
+                StoredBackup.OURS,
+                StoredBackup.VOLUME + job.volume(),
+                StoredBackup.ORIGIN + origin));
+    if (job.isSpared()) {
+      tags.add(StoredBackup.SPARED);
+    }
     try (PrivateMount mount =
         new PrivateMount(cluster, job.volume() + "@" + snapshot, workspace, job.volume())) {
       messages.progress().accept("storing it in " + job.target().location());

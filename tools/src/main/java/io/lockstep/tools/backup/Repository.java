@@ -147,7 +147,7 @@ public final class Repository {
   }
 
   /**
-   * Removes the complete backups of one volume that the rules do not keep.
+   * Removes the complete backups of one volume that the rules do not keep, unless they are spared.
    *
    * @param prune whether to free their space, too
    */
@@ -159,6 +159,7 @@ public final class Repository {
                 "forget",
                 "--prune=" + prune,
                 "--group-by=",
+                "--keep-tag=" + StoredBackup.SPARED,
                 "--tag",
                 StoredBackup.ORIGIN + origin + "," + StoredBackup.COMPLETE));
     keep.forEach((rule, count) -> words.add("--" + rule + "=" + count));

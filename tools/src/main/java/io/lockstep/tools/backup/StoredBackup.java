@@ -13,13 +13,15 @@ import tools.jackson.databind.JsonNode;
  *
  * @param origin the ids of cluster and volume, which no other volume of that name has
  * @param complete whether restic has read all of the volume's snapshot
+ * @param spared whether it stays whatever the rules for retention say
  */
 public record StoredBackup(
-    String id, String volume, String origin, long createdMs, boolean complete) {
+    String id, String volume, String origin, long createdMs, boolean complete, boolean spared) {
   static final String OURS = "lockstep";
   static final String VOLUME = "volume=";
   static final String ORIGIN = "origin=";
   static final String COMPLETE = "complete";
+  static final String SPARED = "spared";
 
   /** Empty if the tags name no valid volume. */
   static Optional<StoredBackup> of(JsonNode snapshot) {
@@ -35,7 +37,8 @@ public record StoredBackup(
             value(tags, VOLUME),
             value(tags, ORIGIN),
             createdMs,
-            tags.contains(COMPLETE)));
+            tags.contains(COMPLETE),
+            tags.contains(SPARED)));
   }
 
   private static String value(List<String> tags, String key) {

@@ -109,6 +109,7 @@ final class BackupCommand extends CommandGroup {
         "Backs up a volume from a snapshot. The volume can stay in use.",
         "Only files that have changed since the last backup are read. With any --keep option, the"
             + " command then deletes each backup of this volume in the target that no such option keeps."
+            + " A backup that is made without such an option is spared: no later option or schedule deletes it."
       },
       footer = {"", "Example: lockstep backup create photos --to /mnt/usb/lockstep --keep-last 7"})
   static final class Create implements Callable<Integer> {
@@ -201,9 +202,14 @@ final class BackupCommand extends CommandGroup {
                   .filter(each ->
                       each.complete() && (volume == null || each.volume().equals(volume.text())))
                   .toList();
-      Table table = new Table("BACKUP", "VOLUME", "CREATED", "ORIGIN");
+      Table table = new Table("BACKUP", "VOLUME", "CREATED", "ORIGIN", "SPARED");
       backups.forEach(each ->
-          table.row(each.shortId(), each.volume(), Words.time(each.createdMs()), each.origin()));
+          table.row(
+              each.shortId(),
+              each.volume(),
+              Words.time(each.createdMs()),
+              each.origin(),
+              each.spared() ? "yes" : "no"));
       output.print(backups, table);
       return 0;
     }

@@ -121,9 +121,9 @@ class BackupInputTest {
 
   @Test
   void restoreTakesTheNewestCompleteBackupOfTheOnlyOrigin() throws UserError {
-    StoredBackup whole = new StoredBackup("aa", "v", "1", 1, true);
-    StoredBackup half = new StoredBackup("bb", "v", "1", 2, false);
-    List<StoredBackup> all = List.of(whole, half, new StoredBackup("cc", "v", "2", 3, true));
+    StoredBackup whole = new StoredBackup("aa", "v", "1", 1, true, false);
+    StoredBackup half = new StoredBackup("bb", "v", "1", 2, false, false);
+    List<StoredBackup> all = List.of(whole, half, new StoredBackup("cc", "v", "2", 3, true, false));
     assertThat(StoredBackup.choose(List.of(whole, half), "v", "")).isEqualTo(whole);
     assertThat(StoredBackup.choose(all, "v", "a")).isEqualTo(whole);
     assertThatThrownBy(() -> StoredBackup.choose(all, "v", "bb"))
