@@ -112,7 +112,7 @@ function snapshots(frame, name) {
       commandButton({
         label: "Revert",
         title: `Revert ${name} to ${row.name}`,
-        text: "All changes that no snapshot keeps are lost.",
+        text: "All newer changes are taken back. The command first makes a snapshot, which can undo that for a day.",
         command: command(frame, "snapshot", "revert", name, row.name),
       }),
       commandButton({

@@ -268,7 +268,9 @@ final class SnapshotCommand extends CommandGroup {
     @Mixin private ClusterOptions cluster;
     @Mixin private Named named;
 
-    @Option(names = "--force", description = "do not ask if the snapshot before the revert fails")
+    @Option(
+        names = "--force",
+        description = "revert even if the snapshot before the revert fails, and do not ask")
     private boolean force;
 
     @Override
@@ -283,7 +285,7 @@ final class SnapshotCommand extends CommandGroup {
         }
         PrintWriter err = spec.commandLine().getErr();
         new UndoableRevert(connection, snapshots, named.volume.text(), named.name)
-            .run(status, Confirmation.of(err, force), spec.commandLine().getOut(), err);
+            .run(status, Confirmation.strict(err, force), spec.commandLine().getOut(), err);
       }
       return 0;
     }

@@ -58,7 +58,7 @@ public record UndoableRevert(
       confirmation.require(
           "no snapshot of the present state was made ("
               + failure
-              + "), so changes that are in no snapshot are lost for good");
+              + "), so changes that are in no snapshot would be lost for good");
     }
     err.flush();
     RevertRecord ended;

@@ -21,6 +21,15 @@ final class ConfirmationTest {
     assertThat(printed).hasToString("lockstep: warning: all is lost\n");
   }
 
+  @Test
+  void strictCommandWithoutATerminalNeedsForce() throws UserError {
+    assertThatThrownBy(() -> Confirmation.strict(err, false).require("all is lost"))
+        .isInstanceOf(UserError.class)
+        .hasMessageContainingAll("all is lost", "nothing was changed", "--force");
+    Confirmation.strict(err, true).require("all is lost");
+    assertThat(printed).hasToString("lockstep: warning: all is lost\n");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"y\n", " YES \n"})
   void yesGoesOn(String typed) throws UserError {
