@@ -40,6 +40,9 @@ public final class Limits {
   /** The most that one request reserves for fallocate(2). */
   public static final long RESERVED_AT_ONCE_BYTES_MAX = 256 << 20;
 
+  /** The directories and files of an empty replica. */
+  public static final int REPLICA_INODES = 256 + 3;
+
   /** Further directories in one request for a delegation. */
   public static final int DELEGATE_ALSO_MAX = 64;
 

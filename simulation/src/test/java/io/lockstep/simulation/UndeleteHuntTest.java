@@ -20,6 +20,18 @@ class UndeleteHuntTest {
   }
 
   @Test
+  void fullDiskThatEndsAVolumeByItselfIsFound() {
+    Seeds.with(Feature.UNDELETE)
+        .atMost(6)
+        .showing("a deleted volume has ended too early")
+        .assertFind(
+            Patch.of(
+                "io.lockstep.metadata.server.sets.DeletedVolumes",
+                "Room lacking = lacking(said);",
+                "Room lacking = said.getFreeBytes() == 0 ? Room.ofBytes(1) : lacking(said);"));
+  }
+
+  @Test
   void clockThatRunsOnAfterARestoreIsFound() {
     Seeds.with(Feature.UNDELETE)
         .atMost(12)

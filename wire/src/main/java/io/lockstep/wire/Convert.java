@@ -6,11 +6,13 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Room;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.core.Totals;
 import io.lockstep.wire.message.Activity;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.DiskRoom;
 import io.lockstep.wire.message.MemberMessage;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.Timestamp;
@@ -26,6 +28,14 @@ public final class Convert {
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
   private Convert() {}
+
+  public static Room room(DiskRoom message) {
+    return new Room(message.getBytes(), message.getInodes());
+  }
+
+  public static DiskRoom message(Room room) {
+    return DiskRoom.newBuilder().setBytes(room.bytes()).setInodes(room.inodes()).build();
+  }
 
   public static Token token(TokenMessage message) {
     return new Token(message.getTerm(), message.getSequence());

@@ -198,7 +198,7 @@ final class Heartbeats {
     } else if (Replies.isOk(outcome)) {
       daemons.onHeartbeat(said, context.nowNs());
       lead.backups.onHeartbeat(said);
-      reply.setRoomCanCome(lead.deleted.onHeartbeat(id, said.getAwaitsRoom()));
+      lead.deleted.onHeartbeat(said, reply);
       lead.stamps.onStored(id, said.getMemory().getOwn().getStamp());
       reply.setStamp(lead.stamps.of(id));
       reply.setStepDown(said.getDamaged() && lead.oldCopies.tryRelease(id, lead.sets.epochsOf(id)));

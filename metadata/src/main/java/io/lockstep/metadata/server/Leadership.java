@@ -142,7 +142,7 @@ final class Leadership {
     setLists = new SetLists(context, daemons, sets);
     placement = new Placement(context, daemons, sets, rules.placement());
     volumes = new Volumes(context, daemons, placement);
-    deleted = new DeletedVolumes(context, daemons, volumes, placement);
+    deleted = new DeletedVolumes(context, daemons, sets, volumes, placement);
     growth = new Growth(context, keeping, daemons, sessions, sets, volumes);
     sizes = new SizeScrub(context, namespace, sets, daemons, lockd);
     status = new Status(context, namespace, daemons, sessions, lasting.openTable(), growth);
@@ -179,9 +179,8 @@ final class Leadership {
     historian = new Historian(context, lasting, daemons, accounts);
   }
 
-  /** A disk without free inodes counts as one without free bytes. */
   private boolean lacksRoom() {
-    return roomMaker.isAnyDiskNearlyFull() || daemons.leastFreeBytes() == 0;
+    return roomMaker.isAnyDiskNearlyFull() || daemons.isAnyFull();
   }
 
   /** Loads the state that the log has built, and continues what a former leader left half done. */

@@ -4,6 +4,7 @@ import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Room;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -34,6 +35,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a storage daemon that the master sees: replicas, configurations and marks, without
@@ -44,6 +46,10 @@ final class FakeDaemon implements Peer {
   final String address;
   volatile long freeBytes;
   volatile boolean awaitsRoom;
+
+  /** What a change that waits lacks. Null for a daemon of version 0.6, which does not tell. */
+  volatile @Nullable Room lacking;
+
   long incarnation = 1;
 
   private final Map<Long, TreeMap<Long, ObjectState.Builder>> replicas = new HashMap<>();
@@ -115,10 +121,13 @@ final class FakeDaemon implements Peer {
   volatile List<ReplicaRow> rows = List.of();
 
   Request heartbeat() {
+    DaemonHeartbeat.Builder said = DaemonHeartbeat.newBuilder();
+    if (lacking != null) {
+      said.setLacking(Convert.message(lacking));
+    }
     return Request.newBuilder()
         .setDaemonHeartbeat(
-            DaemonHeartbeat.newBuilder()
-                .addAllReplicas(rows)
+            said.addAllReplicas(rows)
                 .setAwaitsRoom(awaitsRoom)
                 .setDaemon(Convert.message(id))
                 .setIncarnation(incarnation)

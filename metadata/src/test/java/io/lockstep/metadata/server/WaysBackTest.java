@@ -3,6 +3,7 @@ package io.lockstep.metadata.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Room;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
 import io.lockstep.wire.Convert;
@@ -31,11 +32,13 @@ import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Deleted volumes, and the snapshots before a revert, on virtual time (P48). */
 class WaysBackTest {
   private static final String CATALOGUE = "io.lockstep.metadata.catalogue.";
+  private static final String SETS = "io.lockstep.metadata.server.sets.";
 
   private VirtualMaster master;
 
@@ -78,20 +81,74 @@ class WaysBackTest {
   }
 
   @Test
-  void emptyVolumeAndOneOnAFullDiskEndAtOnce() {
+  void onlyAnEmptyVolumeEndsAtOnce() {
     master.createVolume("empty", 3);
     assertThat(delete("empty").getVolume().getVolume().getState()).isEqualTo("DELETING");
     filled("full", 3);
-    master.daemons.get(0).freeBytes = 10;
+    master.daemons.forEach(daemon -> daemon.freeBytes = 0);
     pass(1);
-    assertThat(delete("full").getMessage()).endsWith("is nearly full");
+    VolumeRow full = delete("full").getVolume().getVolume();
+    master.daemons.forEach(daemon -> daemon.rows = List.of(replica(full)));
+    pass(30);
+    assertThat(waiting()).containsExactly(full.getVolume());
+  }
+
+  @Test
+  void onlyTheVolumesThatAreNeededEnd() {
+    List<VolumeRow> all = Stream.of("a", "b", "c", "d").map(name -> deleted(name, 3)).toList();
+    FakeDaemon daemon = master.daemons.get(0);
+    daemon.rows =
+        List.of(
+            replica(all.get(0), 5),
+            replica(all.get(1), 60),
+            replica(all.get(2), 60),
+            replica(all.get(3), 200));
+    lacks(daemon, 326);
+    assertThat(waiting()).as("all together are too small").hasSize(4);
+    lacks(daemon, 100);
+    assertThat(waiting()).containsExactly(all.get(0).getVolume(), all.get(3).getVolume());
+  }
+
+  @Test
+  void sharedBlocksCountOnlyIfAllTheirVolumesAreDeleted() {
+    VolumeRow origin = deleted("origin", 3);
+    VolumeRow clone = deleted("clone", 3);
+    undelete(clone, "clone");
+    FakeDaemon daemon = master.daemons.get(0);
+    daemon.rows =
+        Stream.of(origin, clone)
+            .map(each ->
+                replica(each).toBuilder()
+                    .setKinSet(origin.getSets(0).getSet())
+                    .setCommonBytes(90)
+                    .build())
+            .toList();
+    lacks(daemon, 50);
+    assertThat(waiting()).containsExactly(origin.getVolume());
+    delete("clone");
+    lacks(daemon, 50);
     assertThat(waiting()).isEmpty();
+  }
+
+  @Test
+  void largeChangeAtAnOlderDaemonEndsNoSmallVolume() {
+    VolumeRow volume = deleted("demo", 3);
+    FakeDaemon daemon = master.daemons.get(0);
+    daemon.rows = List.of(replica(volume));
+    pass(2);
+    assertThat(roomCanCome(daemon)).isTrue();
+    daemon.awaitsRoom = true;
+    assertThat(roomCanCome(daemon)).isFalse();
+    pass(5);
+    assertThat(waiting()).hasSize(1);
+    daemon.freeBytes = 0;
+    awaitGone(volume);
   }
 
   @Test
   void roomThatADiskHasYetToReportCostsNoFurtherVolume() {
     VolumeRow older = deleted("older", 3);
-    filled("newer", 3);
+    VolumeRow newer = deleted("newer", 3);
     FakeDaemon daemon = master.daemons.get(0);
     daemon.rows = List.of(replica(older));
     daemon.freeBytes = 10;
@@ -101,11 +158,12 @@ class WaysBackTest {
     awaitGone(older);
     daemon.rows = List.of();
     master.ok(daemon.heartbeat());
-    long newer = delete("newer").getVolume().getVolume().getVolume();
+    daemon.rows = List.of(replica(newer));
+    lacks(daemon, 50);
     daemon.freeBytes = 500;
     pass(15);
 
-    assertThat(waiting()).containsExactly(newer);
+    assertThat(waiting()).containsExactly(newer.getVolume());
   }
 
   @Test
@@ -126,6 +184,7 @@ class WaysBackTest {
     VolumeRow older = deleted("older", 3);
     VolumeRow newer = deleted("newer", 3);
     daemon.rows = List.of(replica(older), replica(newer));
+    pass(2);
     assertThat(roomCanCome(daemon)).isTrue();
     assertThat(
             master
@@ -138,15 +197,15 @@ class WaysBackTest {
         .isGreaterThan(1500);
     assertThat(status().getDaemonsList()).allMatch(row -> row.getReplicasCount() == 0);
 
-    daemon.awaitsRoom = true;
+    lacks(daemon, 50);
     awaitGone(older);
-    daemon.awaitsRoom = false;
     daemon.rows = List.of(replica(newer));
     pass(15);
     assertThat(waiting()).containsExactly(newer.getVolume());
 
-    daemon.freeBytes = 10;
+    lacks(daemon, 50);
     awaitGone(newer);
+    daemon.rows = List.of();
     master.until("writes fail again", () -> !roomCanCome(daemon));
   }
 
@@ -155,8 +214,9 @@ class WaysBackTest {
     VolumeRow volume = deleted("demo", 3);
     master = master.restored();
     master.jumpNs = TimeUnit.DAYS.toNanos(2);
-    master.daemons.forEach(daemon -> daemon.freeBytes = 10);
+    master.daemons.get(0).rows = List.of(replica(volume));
     pass(20);
+    lacks(master.daemons.get(0), 50);
     assertThat(waiting()).containsExactly(volume.getVolume());
     assertThat(status().getHeldVolumesList()).hasSize(1);
     assertThat(end(volume)).isEqualTo(ErrorCode.OK);
@@ -267,14 +327,36 @@ class WaysBackTest {
 
   @Test
   void volumeThatKeepsItsRoomIsCaught() {
-    Patch.of("io.lockstep.metadata.server.sets.RoomYield", "awaited = awaitsRoom;", "")
+    Patch.of(SETS + "RoomYield", "awaited.put(daemon, lacking);", "")
         .assertCaughtBy(() -> new WaysBackTest().oldestVolumeYieldsToAWriteThatWaits());
   }
 
   @Test
   void deletionThatNoDiskExpectsIsCaught() {
-    Patch.of("io.lockstep.metadata.server.sets.Volumes", "onRemoving.accept(volume);", "")
+    Patch.of(SETS + "Volumes", "onRemoving.accept(volume);", "")
         .assertCaughtBy(() -> new WaysBackTest().roomThatADiskHasYetToReportCostsNoFurtherVolume());
+  }
+
+  @Test
+  void endsThatCannotHelpAreCaught() {
+    Patch.of(
+            SETS + "RoomYield",
+            "chosen.addFirst(older.get(index));",
+            "chosen.addAll(older.subList(0, index + 1));")
+        .assertCaughtBy(() -> new WaysBackTest().onlyTheVolumesThatAreNeededEnd());
+    Patch.of(SETS + "Daemons", "commonBytes.keySet().removeAll(staying);", "")
+        .assertCaughtBy(
+            () -> new WaysBackTest().sharedBlocksCountOnlyIfAllTheirVolumesAreDeleted());
+  }
+
+  /** A change waits for so many bytes, for less time than a deletion takes to settle. */
+  private void lacks(FakeDaemon daemon, long bytes) {
+    daemon.awaitsRoom = true;
+    daemon.lacking = Room.ofBytes(bytes);
+    pass(2);
+    daemon.awaitsRoom = false;
+    daemon.lacking = Room.NONE;
+    master.ok(daemon.heartbeat());
   }
 
   private void pass(int seconds) {
@@ -352,10 +434,14 @@ class WaysBackTest {
   }
 
   private static ReplicaRow replica(VolumeRow volume) {
+    return replica(volume, 100);
+  }
+
+  private static ReplicaRow replica(VolumeRow volume, long bytes) {
     return ReplicaRow.newBuilder()
         .setSet(volume.getSets(0).getSet())
         .setEpoch(volume.getSets(0).getEpoch())
-        .setAllocatedBytes(100)
+        .setAllocatedBytes(bytes)
         .build();
   }
 

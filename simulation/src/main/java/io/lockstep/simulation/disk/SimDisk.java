@@ -231,6 +231,11 @@ public final class SimDisk {
     foreignShare = share;
   }
 
+  /** From now on, so many more bytes fit. */
+  public void leaveBytes(long bytes) {
+    capacityBytes = usedBytes + bytes;
+  }
+
   /** From now on, so many more files and directories fit. */
   public void leaveInodes(long count) {
     totalInodes = files.inodes() + count;

@@ -2,7 +2,9 @@ package io.lockstep.storage.server;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Room;
 import io.lockstep.storage.registry.ReplicaRecord;
 import io.lockstep.storage.registry.ReplicaRegistry;
 import io.lockstep.storage.registry.ReplicaState;
@@ -151,6 +153,10 @@ final class ReplicaKeeper {
   /** Creates or reuses the replica. Calls {@code onDone} when it is LIVE or was refused. */
   void ensure(EnsureReplica request, BiConsumer<ErrorCode, String> onDone) {
     long set = request.getSet();
+    if (!context.replicas().containsKey(set) && awaitsInodes()) {
+      onDone.accept(ErrorCode.BUSY, "a deleted volume is giving up its inodes on this disk");
+      return;
+    }
     ReplicaRegistry.Ensure decision = registry.onEnsure(set, request.getVolume(), context.nowNs());
     if (decision instanceof ReplicaRegistry.Ensure.Refuse refuse) {
       onDone.accept(refuse.code(), refuse.reason());
@@ -167,6 +173,17 @@ final class ReplicaKeeper {
     }
   }
 
+  /** The registry would count such a wait as a failure (P48). */
+  private boolean awaitsInodes() {
+    try {
+      context.space().inodes().checkRoom(Limits.REPLICA_INODES);
+      return false;
+    } catch (Outcome full) {
+      Room wanted = new Room(0, Limits.REPLICA_INODES);
+      return context.space().refusal(wanted, full, context.nowNs()).code() == ErrorCode.BUSY;
+    }
+  }
+
   private void create(EnsureReplica request, ReplicaRecord reserved) {
     long set = request.getSet();
     try {
@@ -180,7 +197,7 @@ final class ReplicaKeeper {
     context.onIo(() -> {
       IOException failure = null;
       try {
-        context.space().inodes().checkRoom(ReplicaDirectory.EMPTY_INODES);
+        context.space().inodes().checkRoom(Limits.REPLICA_INODES);
         rules.onCreate(context.directories().directory(set));
         context.directories().ensure(set, request.getVolume(), wallTimeNs);
       } catch (IOException e) {

@@ -1,6 +1,9 @@
 package io.lockstep.storage.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.core.Room;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -153,6 +156,56 @@ public final class DiskSpace {
   /** The same with half of the reserve: a file that cannot be settled cannot be deleted either. */
   public boolean tryTakeUrgently(long bytes, long nowNs) {
     return tryTake(bytes, reserveBytes / 2, nowNs);
+  }
+
+  /**
+   * The answer to a change of this set that does not fit: BUSY if deleted volumes are going to make
+   * room for it (P48), and otherwise {@code full}.
+   */
+  public Outcome refusal(long set, Room wanted, Outcome full, long nowNs) {
+    return coming.suits(set, wanted, nowNs) ? refusal(wanted, full, nowNs) : full;
+  }
+
+  /** The same for a change that only lacks bytes. */
+  public Outcome refusal(long set, long bytes, long nowNs) {
+    return refusal(set, Room.ofBytes(bytes), full(), nowNs);
+  }
+
+  /** The same for a change that no other member has to make. */
+  public Outcome refusal(Room wanted, Outcome full, long nowNs) {
+    return coming.tryAwait(wanted, lacking(wanted), nowNs)
+        ? new Outcome(ErrorCode.BUSY, "a deleted volume is giving up its room on this disk")
+        : full;
+  }
+
+  public static Outcome full() {
+    return new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+  }
+
+  /** Throws a {@link #refusal} if a repair of this set may not make another file. */
+  public void checkInodeForRepair(long set, long nowNs) throws Outcome {
+    try {
+      inodes.checkRoomForRepair();
+    } catch (Outcome full) {
+      throw refusal(set, new Room(0, 1), full, nowNs);
+    }
+  }
+
+  /** What the disk still lacks for the changes that have waited since the last call. */
+  public Room takeLacking() {
+    return lacking(coming.takeAwaited());
+  }
+
+  /** Asks the disk, because the estimate also counts the changes that were refused. */
+  private Room lacking(Room wanted) {
+    try {
+      return new Room(
+          wanted.bytes() == 0 ? 0 : wanted.bytes() + reserveBytes - probe.freeBytes(),
+          wanted.inodes() == 0 ? 0 : inodes.lacking(wanted.inodes()));
+    } catch (IOException e) {
+      // No deletion helps a disk that does not answer.
+      return Room.UNLIMITED;
+    }
   }
 
   /** Whether the disk may just have refused a write. */

@@ -119,6 +119,12 @@ public final class InodeSpace {
     return now.total == 0 || now.free >= now.reserve() + files;
   }
 
+  /** How many inodes must become free before so many new files fit. */
+  long lacking(long files) {
+    Count now = probe.get();
+    return now.total == 0 ? 0 : Math.max(0, now.reserve() + files - now.free);
+  }
+
   /** All inodes, and those that clients may still use. */
   public DiskInodes available() {
     Count now = probe.get();

@@ -28,9 +28,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Immutable.
  */
 public final class ReplicaDirectory {
-  /** The directories and files of an empty replica. */
-  public static final int EMPTY_INODES = 256 + 3;
-
   private static final String KIND = "STRP";
   private static final int VERSION = 1;
   private static final String LAYER_SUFFIX = ".0";

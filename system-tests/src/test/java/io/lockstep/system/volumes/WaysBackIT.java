@@ -45,6 +45,7 @@ class WaysBackIT extends ClusterCase {
     script(top, "echo new >changed; rm removed; echo new >added; echo new >more");
     cluster.stop("photos");
 
+    refusesARevertThatCannotBeUndone();
     Said reverted = succeeds("snapshot", "revert", "photos", "monday");
     assertThat(reverted.out()).isEqualTo("reverted photos to snapshot monday\n");
     // The root directory has changed, too.
@@ -84,6 +85,8 @@ class WaysBackIT extends ClusterCase {
     Path third = cluster.mount("third", "third");
 
     assertThat(succeeds("volume", "delete", "first", "--force").err()).contains("undelete");
+    // Less than the size of a disk, but more than it would have free without that volume.
+    assertThat(script(second, "fallocate -l 420M large 2>&1 || true")).contains("No space left");
     script(second, FILL);
     assertThat(succeeds("volume", "list", "--deleted").out()).doesNotContain("first");
     cluster.stop("second");
@@ -91,9 +94,32 @@ class WaysBackIT extends ClusterCase {
     assertThat(succeeds("volume", "delete", "second", "--force").err()).contains("undelete");
     script(third, "fallocate -l 220M large");
     assertThat(script(third, "fallocate -l 220M more 2>&1 || true")).contains("No space left");
-    script(third, "rm large more");
+    cluster.createVolume("tiny", DISKS);
+    script(cluster.mount("tiny", "tiny"), "head -c 32K /dev/urandom >file");
+    cluster.stop("tiny");
+    script(third, "cat /dev/zero >more || true");
+    assertThat(succeeds("volume", "delete", "tiny", "--force").err()).contains("undelete");
+    assertThat(script(third, "fallocate -l 50M most 2>&1 || true")).contains("No space left");
+    script(third, "rm -f large more most");
+    succeeds("volume", "undelete", "tiny");
+    deleteVolume("tiny");
     cluster.stop("third");
     deleteVolume("third");
+  }
+
+  /** While its disks are away, a volume gets no snapshot. */
+  private static void refusesARevertThatCannotBeUndone() throws Exception {
+    for (int number = 1; number <= DISKS; number++) {
+      cluster.stop(TestCluster.storage(number));
+    }
+    Await.until("the set is closed", () -> cluster.ask("doctor").out().contains("is closed"));
+    Said refused = cluster.ask("snapshot", "revert", "photos", "monday");
+    assertThat(refused.exitCode()).isEqualTo(1);
+    assertThat(refused.err()).contains("no snapshot of the present state", "add --force");
+    for (int number = 1; number <= DISKS; number++) {
+      cluster.startStorage(number);
+    }
+    cluster.awaitRest();
   }
 
   /** Waits for the end of a deletion that is final. */

@@ -1,7 +1,9 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.DiskClass;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
+import io.lockstep.core.Room;
 import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.growth.SlowDisks;
@@ -21,6 +23,7 @@ import io.lockstep.wire.message.Retirement;
 import io.lockstep.wire.message.SlowFlushes;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -53,6 +56,7 @@ public final class Daemons {
     private DiskInodes inodes = DiskInodes.getDefaultInstance();
     private Map<Long, ReplicaRow> replicas = Map.of();
     private double reportedBytes;
+    private Room yielding = Room.NONE;
     private @Nullable Long failedNs;
     private boolean called;
     private int failedCalls;
@@ -97,9 +101,21 @@ public final class Daemons {
       return heardNs;
     }
 
-    /** Whether under a tenth of the disk's inodes are free. */
-    boolean hasFewInodes() {
-      return freeInodes() < inodes.getTotal() / 10;
+    /** What deleted volumes would free on its filesystem. */
+    public Room yielding() {
+      return atMostUsed(yielding);
+    }
+
+    private Room atMostUsed(Room room) {
+      return new Room(Math.min(room.bytes(), usedBytes()), room.inodes());
+    }
+
+    private Room freeAfterYielding() {
+      return new Room(freeBytes, freeInodes()).plus(yielding);
+    }
+
+    void onYielding(Room room) {
+      yielding = room;
     }
 
     public long capacityBytes() {
@@ -130,6 +146,11 @@ public final class Daemons {
     /** Equal for daemons that share a filesystem; empty = not known. */
     String disk() {
       return inodes.getDisk();
+    }
+
+    /** The same, but never empty. */
+    String filesystem() {
+      return disk().isEmpty() ? id.toString() : disk();
     }
 
     private long bytesForNewFiles() {
@@ -170,6 +191,37 @@ public final class Daemons {
       return row == null || row.getAllocatedBytes() == 0 ? bytes(set) : row.getAllocatedBytes();
     }
 
+    /** The sets of which it has reported replicas. */
+    Set<Long> sets() {
+      return replicas.keySet();
+    }
+
+    /** The room that the replica of a set takes, without the blocks that it shares with others. */
+    Room ownRoom(long set) {
+      ReplicaRow row = replica(set);
+      return row == null
+          ? Room.NONE
+          : new Room(
+              allocatedBytes(set) - row.getCommonBytes(), row.getObjects() + Limits.REPLICA_INODES);
+    }
+
+    /** Blocks that a clone shares with its origin become free only if both are deleted. */
+    private Room freedBy(Set<Long> sets) {
+      Room freed = Room.NONE;
+      Map<Long, Long> commonBytes = new HashMap<>();
+      Set<Long> staying = new HashSet<>();
+      for (ReplicaRow row : replicas.values()) {
+        if (sets.contains(row.getSet())) {
+          freed = freed.plus(ownRoom(row.getSet()));
+          commonBytes.merge(row.getKinSet(), row.getCommonBytes(), Math::max);
+        } else if (row.getCommonBytes() > 0) {
+          staying.addAll(List.of(row.getSet(), row.getKinSet()));
+        }
+      }
+      commonBytes.keySet().removeAll(staying);
+      return commonBytes.values().stream().map(Room::ofBytes).reduce(freed, Room::plus);
+    }
+
     private static long reported(ReplicaRow row) {
       return Math.max(row.getBytes(), row.getObjects() * OBJECT_BYTES_MIN);
     }
@@ -189,6 +241,11 @@ public final class Daemons {
     public long usedBytes() {
       return usedBytes > 0 ? usedBytes : capacityBytes - freeBytes;
     }
+  }
+
+  /** Tells how much room the filesystem of a daemon would gain. */
+  interface FreedRoom {
+    Room on(Daemon daemon);
   }
 
   private static final Logger LOG = LoggerFactory.getLogger(Daemons.class);
@@ -219,37 +276,30 @@ public final class Daemons {
   private final ForeignDaemons foreign;
   private Map<UUID, SlowFlushes> slow = Map.of();
 
-  /** The sets of deleted volumes, whose room others may have (P48). */
-  private Set<Long> yielding = Set.of();
-
   public Daemons(long heardNs, ForeignDaemons foreign) {
     this.heardNs = heardNs;
     this.foreign = foreign;
   }
 
-  /** The refused daemons of other clusters. */
-  void onYielding(Set<Long> sets) {
-    yielding = sets;
+  /** About how much room the deletion of these sets would free. A silent daemon deletes nothing. */
+  FreedRoom freedBy(Set<Long> sets, long nowNs) {
+    Map<String, Room> freed = new HashMap<>();
+    for (Daemon daemon : daemons.values()) {
+      if (!sets.isEmpty() && isAlive(daemon.id, nowNs)) {
+        freed.merge(daemon.filesystem(), daemon.freedBy(sets), Room::plus);
+      }
+    }
+    return daemon -> daemon.atMostUsed(freed.getOrDefault(daemon.filesystem(), Room.NONE));
   }
 
-  /** About how much room the deleted volumes would give up on this disk. */
-  long yieldingBytes(Daemon daemon) {
-    long bytes =
-        yielding.stream()
-            .filter(daemon.replicas::containsKey)
-            .mapToLong(set ->
-                Math.max(0, daemon.allocatedBytes(set) - daemon.replica(set).getCommonBytes()))
-            .sum();
-    return Math.min(bytes, daemon.usedBytes());
-  }
-
-  /** The disks as they would be without the deleted volumes. */
-  List<Disk> disksAfterYielding(long nowNs) {
+  /** The disks as they would be with that room. */
+  List<Disk> disksWith(FreedRoom freed, long nowNs) {
     return disks(nowNs).stream()
-        .map(disk -> disk.relievedOf(yieldingBytes(daemons.get(disk.daemon()))))
+        .map(disk -> disk.relievedOf(freed.on(daemons.get(disk.daemon())).bytes()))
         .toList();
   }
 
+  /** The refused daemons of other clusters. */
   public ForeignDaemons foreign() {
     return foreign;
   }
@@ -544,6 +594,13 @@ public final class Daemons {
         .mapToLong(Daemon::bytesForNewFiles)
         .min()
         .orElse(Long.MAX_VALUE);
+  }
+
+  /** Whether a disk has no bytes or no inodes left, even without the deleted volumes. */
+  public boolean isAnyFull() {
+    return daemons.values().stream()
+        .anyMatch(
+            each -> each.capacityBytes > 0 && !each.freeAfterYielding().covers(new Room(1, 1)));
   }
 
   public String address(UUID id) {

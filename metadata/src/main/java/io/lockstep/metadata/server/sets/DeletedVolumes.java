@@ -3,36 +3,41 @@ package io.lockstep.metadata.server.sets;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
+import io.lockstep.core.Room;
+import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Deletions;
 import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.catalogue.EventTable;
 import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.DaemonHeartbeat;
+import io.lockstep.wire.message.DaemonHeartbeatReply;
 import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.RetireVolume;
-import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.UndeleteVolume;
 import io.lockstep.wire.message.VolumeRecord;
-import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Serves the deletion and undeletion of volumes, and ends those that have waited for a day, are too
- * many, or whose room is needed (P48). Confined to the master agent.
+ * many, or whose room a write or repair waits for (P48). Confined to the master agent.
  */
 public final class DeletedVolumes {
   private static final Logger LOG = LoggerFactory.getLogger(DeletedVolumes.class);
@@ -48,9 +53,17 @@ public final class DeletedVolumes {
 
   private final MasterContext ports;
   private final Daemons daemons;
+  private final ReplicaSets board;
   private final Volumes volumes;
   private final Placement placement;
-  private final Map<UUID, RoomYield> disks = new HashMap<>();
+
+  /** By filesystem. */
+  private final Map<String, RoomYield> disks = new HashMap<>();
+
+  // As of the last tick.
+  private Set<Long> yieldingSets = Set.of();
+  private Daemons.FreedRoom yieldingRoom = daemon -> Room.NONE;
+  private Set<Long> endedSets = Set.of();
 
   /** The volumes whose end is on its way into the log. */
   private final Set<Long> ending = new HashSet<>();
@@ -59,9 +72,14 @@ public final class DeletedVolumes {
   private long endedNs;
 
   public DeletedVolumes(
-      MasterContext ports, Daemons daemons, Volumes volumes, Placement placement) {
+      MasterContext ports,
+      Daemons daemons,
+      ReplicaSets board,
+      Volumes volumes,
+      Placement placement) {
     this.ports = ports;
     this.daemons = daemons;
+    this.board = board;
     this.volumes = volumes;
     this.placement = placement;
     this.beganNs = ports.nowNs();
@@ -69,38 +87,24 @@ public final class DeletedVolumes {
     volumes.beforeRemoval(this::onRemoving);
   }
 
-  /**
-   * The answer's row is DELETED if the volume waits. If a full disk prevents that, its message says
-   * so.
-   */
+  /** The answer's row is DELETED if the volume waits. */
   public void delete(DeleteVolume request, Consumer<Reply> then) {
     if (request.getDeletion() != 0) {
       endOnOrder(request, then);
       return;
     }
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(request.getName()));
-    Set<UUID> holders = volume == null ? Set.of() : holders(volume).keySet();
+    Set<UUID> holders = volume == null ? Set.of() : holders(volume);
     boolean mayWait = ports.level() >= FeatureLevel.SIXTH && !request.getNow();
-    // Room that is on its way, or that of an older deleted volume, may be enough.
-    String full =
-        holders.stream()
-            .filter(id ->
-                mayWait
-                    && isAlive(id)
-                    && !(disks.containsKey(id) && disks.get(id).isPaused(ports.nowNs()))
-                    && fill(id).excessBytes() > daemons.yieldingBytes(daemons.get(id)))
-            .map(id -> "the disk of " + daemons.get(id).name() + " is nearly full")
-            .findFirst()
-            .orElse("");
     volumes.delete(
         request,
-        mayWait && full.isEmpty(),
+        mayWait,
         reply -> {
           if (reply.getVolume().getVolume().getState().equals(Deletions.STATE)) {
             tick();
             afterTelling(holders, ports.nowNs(), () -> then.accept(reply));
           } else {
-            then.accept(Replies.isOk(reply) ? reply.toBuilder().setMessage(full).build() : reply);
+            then.accept(reply);
           }
         });
   }
@@ -142,9 +146,38 @@ public final class DeletedVolumes {
         "below feature level 6, a deletion is final: run lockstep cluster upgrade");
   }
 
-  /** Returns whether a write that does not fit on this daemon's disk shall wait. */
-  public boolean onHeartbeat(UUID daemon, boolean awaitsRoom) {
-    return disks.containsKey(daemon) && disks.get(daemon).onHeartbeat(awaitsRoom, ports.nowNs());
+  /** Notes what the daemon's changes lack, and tells it for how much room they may wait. */
+  public void onHeartbeat(DaemonHeartbeat said, DaemonHeartbeatReply.Builder reply) {
+    Daemons.Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
+    Room lacking = lacking(said);
+    disk(daemon).onHeartbeat(daemon.id(), lacking, ports.nowNs());
+    Room supply = supply(daemon);
+    if (supply.isNone()) {
+      return;
+    }
+    // A daemon of version 0.6 reads only the first field.
+    reply.setRoomCanCome(supply.covers(lacking)).setComingRoom(Convert.message(supply));
+    ChangeLimits limits = new ChangeLimits(daemons, this::supply, ports.nowNs());
+    for (long set : daemon.sets()) {
+      SetConfig config = board.config(set);
+      // No deleted volume ends for the repair of another.
+      boolean live = config != null && !yieldingSets.contains(set);
+      reply.putChangeLimits(set, Convert.message(live ? limits.of(config, daemon) : Room.NONE));
+    }
+  }
+
+  /**
+   * A daemon of version 0.6 names no amount. If it has room left, its change is a large one, and is
+   * taken to need twice that room.
+   */
+  private static Room lacking(DaemonHeartbeat said) {
+    return said.hasLacking() || !said.getAwaitsRoom()
+        ? Convert.room(said.getLacking())
+        : Room.ofBytes(Math.max(1, said.getFreeBytes()));
+  }
+
+  private Room supply(Daemons.Daemon daemon) {
+    return disk(daemon).supply(yieldingRoom.on(daemon), ports.nowNs());
   }
 
   /** Called about every half second. */
@@ -156,11 +189,8 @@ public final class DeletedVolumes {
     }
     List<VolumeRecord> yielding =
         Deletions.waiting(all).stream().filter(Deletions::yields).toList();
-    daemons.onYielding(
-        yielding.stream()
-            .flatMap(volume -> volume.getSetsList().stream())
-            .collect(Collectors.toSet()));
-    makeRoom(all, yielding);
+    measure(all, yielding);
+    makeRoom(yielding);
     long nowNs = ports.nowNs();
     if (nowNs - beganNs < SILENCE_NS
         || daemons.addresses().keySet().stream().noneMatch(this::isAlive)) {
@@ -174,87 +204,90 @@ public final class DeletedVolumes {
         end(volume, WAITING_MAX + " volumes were deleted after it");
       }
     }
-    if (placement.waitsForDeleted()
-        && !yielding.isEmpty()
+    if (!yielding.isEmpty()
         && nowNs - endedNs >= REPAIR_PAUSE_NS
-        && disks.values().stream().noneMatch(disk -> disk.isPaused(nowNs))) {
-      end(yielding.get(0), "a repair or drain needs its room");
+        && disks.values().stream().noneMatch(disk -> disk.isPaused(nowNs))
+        && placement.isHelpedBy(yieldingSets)) {
+      int index = RoomYield.lastNeeded(yielding, some -> placement.isHelpedBy(sets(some)));
+      end(yielding.get(index), "a repair or drain needs its room");
     }
   }
 
-  private void makeRoom(List<VolumeRecord> all, List<VolumeRecord> yielding) {
-    Map<Long, VolumeRecord> byId = new HashMap<>();
-    Map<UUID, List<RoomYield.Share>> shares = new HashMap<>();
-    for (VolumeRecord volume : yielding) {
-      byId.put(volume.getVolume(), volume);
-      holders(volume)
-          .forEach((id, bytes) ->
-              shares
-                  .computeIfAbsent(id, any -> new ArrayList<>())
-                  .add(new RoomYield.Share(volume.getVolume(), bytes)));
-    }
-    List<Long> ended =
-        all.stream()
-            .filter(volume -> volume.getState() == VolumeRecord.State.DELETING)
-            .flatMap(volume -> volume.getSetsList().stream())
-            .toList();
-    Set<UUID> known = daemons.addresses().keySet();
-    disks.keySet().retainAll(known);
-    for (UUID id : known) {
-      Daemons.Daemon daemon = daemons.get(id);
-      RoomYield disk = disk(id);
-      if (!isAlive(id)) {
-        disk.onHeartbeat(/* awaitsRoom= */ false, ports.nowNs());
-      } else if (ended.stream().anyMatch(set -> daemon.replica(set) != null)) {
-        disk.onDeleting(ports.nowNs());
-      }
-      for (long volume : disk.onLook(fill(id), shares.getOrDefault(id, List.of()), ports.nowNs())) {
-        end(byId.get(volume), "its room on " + daemon.name() + " is needed");
-      }
+  private void measure(List<VolumeRecord> all, List<VolumeRecord> yielding) {
+    yieldingSets = sets(yielding);
+    yieldingRoom = daemons.freedBy(yieldingSets, ports.nowNs());
+    endedSets =
+        sets(
+            all.stream()
+                .filter(volume -> volume.getState() == VolumeRecord.State.DELETING)
+                .toList());
+    onDeleting(endedSets);
+    disks.keySet().retainAll(known().map(Daemons.Daemon::filesystem).collect(Collectors.toSet()));
+    // Without an inode, no file could be made while the room of an ended volume is on its way.
+    known()
+        .forEach(daemon ->
+            daemon.onYielding(daemon.freeInodes() == 0 ? supply(daemon) : yieldingRoom.on(daemon)));
+  }
+
+  private void makeRoom(List<VolumeRecord> yielding) {
+    long nowNs = ports.nowNs();
+    for (Daemons.Daemon daemon : known().filter(each -> isAlive(each.id())).toList()) {
+      List<VolumeRecord> chosen =
+          disk(daemon)
+              .onLook(
+                  yielding,
+                  some -> daemons.freedBy(sets(some), nowNs).on(daemon),
+                  this::isAlive,
+                  nowNs);
+      // Their other disks gain room, too, and may then need no further volume.
+      onDeleting(sets(chosen));
+      chosen.forEach(volume -> end(volume, "its room on " + daemon.name() + " is needed"));
     }
   }
 
   /** A quick deletion is over before the next tick, and before the disk has reported its room. */
   private void onRemoving(VolumeRecord volume) {
-    holders(volume)
-        .forEach((id, bytes) -> {
-          if (bytes > 0) {
-            disk(id).onDeleting(ports.nowNs());
-          }
-        });
+    onDeleting(Set.copyOf(volume.getSetsList()));
   }
 
-  private RoomYield disk(UUID id) {
-    return disks.computeIfAbsent(id, any -> new RoomYield());
+  private void onDeleting(Set<Long> sets) {
+    if (sets.isEmpty()) {
+      return;
+    }
+    Set<Long> going = new HashSet<>(sets);
+    going.addAll(endedSets);
+    going.addAll(yieldingSets);
+    Daemons.FreedRoom freed = daemons.freedBy(going, ports.nowNs());
+    known()
+        .filter(daemon -> isAlive(daemon.id()) && !Collections.disjoint(daemon.sets(), sets))
+        .forEach(daemon -> disk(daemon).onDeleting(freed.on(daemon), ports.nowNs()));
+  }
+
+  private static Set<Long> sets(List<VolumeRecord> volumes) {
+    return volumes.stream()
+        .flatMap(volume -> volume.getSetsList().stream())
+        .collect(Collectors.toSet());
+  }
+
+  private Stream<Daemons.Daemon> known() {
+    return daemons.addresses().keySet().stream().map(daemons::get);
+  }
+
+  private RoomYield disk(Daemons.Daemon daemon) {
+    return disks.computeIfAbsent(daemon.filesystem(), _ -> new RoomYield());
   }
 
   private boolean isAlive(UUID id) {
     return daemons.isAlive(id, ports.nowNs());
   }
 
-  /** A silent disk counts as empty: nothing could be deleted from it. */
-  private RoomYield.Fill fill(UUID id) {
-    Daemons.Daemon daemon = daemons.get(id);
-    return isAlive(id)
-        ? new RoomYield.Fill(daemon.usedBytes(), daemon.freeBytes(), daemon.hasFewInodes())
-        : new RoomYield.Fill(0, 0, false);
-  }
-
-  /** The volume's daemons, with its bytes there. A high estimate spares the next volume. */
-  private Map<UUID, Long> holders(VolumeRecord volume) {
-    Map<UUID, Long> holders = new LinkedHashMap<>();
-    for (long set : volume.getSetsList()) {
-      SetRecord record = ports.set(set);
-      for (Member member :
-          record == null ? List.<Member>of() : Catalogue.config(record).members()) {
-        Daemons.Daemon daemon = daemons.get(member.daemon());
-        if (daemon != null) {
-          holders.merge(
-              member.daemon(), Math.max(daemon.bytes(set), daemon.allocatedBytes(set)), Long::sum);
-        }
-      }
-    }
-    return holders;
+  private Set<UUID> holders(VolumeRecord volume) {
+    return volume.getSetsList().stream()
+        .map(board::config)
+        .filter(Objects::nonNull)
+        .flatMap(set -> set.members().stream())
+        .map(Member::daemon)
+        .collect(Collectors.toSet());
   }
 
   private void end(VolumeRecord volume, String why) {

@@ -281,12 +281,12 @@ public final class Growth {
     long inodes =
         daemon.freeInodes() == Long.MAX_VALUE
             ? Math.max(1, daemon.freeBytes() / BYTES_PER_FREE_INODE)
-            : daemon.freeInodes();
-    long yielding = daemons.yieldingBytes(daemon);
+            : daemon.freeInodes() + daemon.yielding().inodes();
+    long yielding = daemon.yielding().bytes();
     return new DiskPool.Disk(
         place.daemon(),
         place.machine().isEmpty() ? own : place.machine(),
-        daemon.disk().isEmpty() ? own : daemon.disk(),
+        daemon.filesystem(),
         place.heard(),
         place.retirement() == null,
         new DiskPool.Space(

@@ -13,6 +13,7 @@ import io.lockstep.metadata.catalogue.PlacementRules.Retired;
 import io.lockstep.metadata.catalogue.PlacementRules.Step;
 import io.lockstep.metadata.catalogue.RestorePhase;
 import io.lockstep.metadata.catalogue.VolumeOperations;
+import io.lockstep.metadata.placement.Disk;
 import io.lockstep.metadata.placement.Layout;
 import io.lockstep.metadata.placement.MemberChoice;
 import io.lockstep.metadata.placement.Plan;
@@ -35,6 +36,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -84,7 +86,8 @@ public final class Placement {
    */
   private final Map<UUID, Long> stuckNs = new HashMap<>();
 
-  private boolean waitsForDeleted;
+  /** The daemons whose replicas are being replaced, while a repair or drain cannot go on. */
+  private Optional<Set<UUID>> heldUp = Optional.empty();
 
   public Placement(MasterContext ports, Daemons daemons, ReplicaSets board, PlacementRules rules) {
     this.ports = ports;
@@ -147,11 +150,10 @@ public final class Placement {
     stuck.removeAll(busy);
     stuckNs.keySet().retainAll(stuck);
     stuck.forEach(daemon -> stuckNs.putIfAbsent(daemon, ports.nowNs()));
-    waitsForDeleted =
-        anyWaits
-            && plan.heldBecause().isEmpty()
-            && hasHeardAll()
-            && forecast().gainsOver(daemons.disks(ports.nowNs()), lateDaemons(plan));
+    heldUp =
+        anyWaits && plan.heldBecause().isEmpty() && hasHeardAll()
+            ? Optional.of(lateDaemons(plan))
+            : Optional.empty();
   }
 
   private static Set<UUID> lateDaemons(Plan plan) {
@@ -165,9 +167,12 @@ public final class Placement {
     return ports.nowNs() - stuckNs.getOrDefault(daemon, ports.nowNs()) >= STUCK_NS;
   }
 
-  /** Whether a repair or drain waits for room that deleted volumes take. */
-  boolean waitsForDeleted() {
-    return waitsForDeleted;
+  /** Whether a repair or drain waits, and could place a replica if these sets were deleted. */
+  boolean isHelpedBy(Set<Long> sets) {
+    long nowNs = ports.nowNs();
+    return heldUp.isPresent()
+        && forecast(daemons.disksWith(daemons.freedBy(sets, nowNs), nowNs))
+            .gainsOver(daemons.disks(nowNs), heldUp.get());
   }
 
   /** Below this level nobody could pause repairs, and an older leader would not finish them. */
@@ -224,7 +229,8 @@ public final class Placement {
 
   /** Logs the order, unless a replica of the daemon has nowhere to go. */
   public void retire(RetireDaemon order, Consumer<Reply> then) {
-    Map<UUID, Place> places = daemons.places(ports.nowNs());
+    Map<UUID, Place> places = new HashMap<>();
+    roomyDisks().forEach(disk -> places.put(disk.daemon(), disk.place()));
     Place place = places.get(Convert.uuid(order.getDaemon()));
     ByteString next = order.getRetirement().getSuccessor();
     Place successor = next.isEmpty() ? null : places.get(Convert.uuid(next));
@@ -254,10 +260,17 @@ public final class Placement {
     return order.getRetirement().equals(Retirement.getDefaultInstance());
   }
 
+  /** As the disks would be without the deleted volumes. */
+  private List<Disk> roomyDisks() {
+    return daemons.disksWith(Daemons.Daemon::yielding, ports.nowNs());
+  }
+
   private RoomForecast forecast() {
-    return new RoomForecast(
-        daemons.disksAfterYielding(ports.nowNs()),
-        inUse().values().stream().filter(set -> !set.yields()).toList());
+    return forecast(roomyDisks());
+  }
+
+  private RoomForecast forecast(List<Disk> disks) {
+    return new RoomForecast(disks, inUse().values().stream().filter(set -> !set.yields()).toList());
   }
 
   private String objection(

@@ -1,20 +1,23 @@
 package io.lockstep.metadata.server.sets;
 
+import io.lockstep.core.Room;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which deleted volumes give up their room on one disk (P48). Room returns in the
- * background, so it chooses no further one while the disk deletes replicas. Confined to its caller.
+ * Decides which deleted volumes give up their room on one filesystem, which several daemons may
+ * share (P48). Room returns in the background, so it chooses no further one while the daemons
+ * delete replicas. Confined to its caller.
  */
 final class RoomYield {
-  private static final double FULL_SHARE = 0.9;
-
-  /** How much room is made at once for a write that waits, as a share of the disk. */
-  private static final double STEP_SHARE = 0.05;
-
   /** A filesystem may free blocks a while after the deletion, and a heartbeat must report that. */
   private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(3);
 
@@ -23,30 +26,32 @@ final class RoomYield {
 
   private static final long PROMISE_NS_MAX = TimeUnit.MINUTES.toNanos(10);
 
-  /** What the disk has last reported. */
-  record Fill(long usedBytes, long freeBytes, boolean fewInodes) {
-    long excessBytes() {
-      return Math.max(fewInodes ? 1 : 0, usedBytes - (long) (FULL_SHARE * (usedBytes + freeBytes)));
-    }
-  }
+  /**
+   * From when to when the daemons were last seen to delete replicas.
+   *
+   * @param room the most that ended and waiting volumes have taken together since then
+   */
+  private record Deleting(long beganNs, long seenNs, Room room) {}
 
-  /** A deleted volume, with about the room that it takes on this disk. */
-  record Share(long volume, long bytes) {}
-
-  /** From when to when the disk was last seen to delete replicas. */
-  private record Deleting(long beganNs, long seenNs) {}
+  /** By daemon: what its changes lack. */
+  private final Map<UUID, Room> awaited = new HashMap<>();
 
   private @Nullable Deleting deleting;
-  private boolean hasShares;
-  private boolean awaited;
 
-  /** Takes a heartbeat. Returns whether a write that does not fit shall wait. */
-  boolean onHeartbeat(boolean awaitsRoom, long nowNs) {
-    awaited = awaitsRoom;
+  void onHeartbeat(UUID daemon, Room lacking, long nowNs) {
+    awaited.put(daemon, lacking);
     if (deleting != null && nowNs - deleting.seenNs() >= SETTLE_NS) {
       deleting = null;
     }
-    return hasShares || isDeleting(PROMISE_NS_MAX, nowNs);
+  }
+
+  /**
+   * The room for which changes may wait.
+   *
+   * @param ofWaiting the room of the volumes that have not ended yet
+   */
+  Room supply(Room ofWaiting, long nowNs) {
+    return isDeleting(PROMISE_NS_MAX, nowNs) ? ofWaiting.max(deleting.room()) : ofWaiting;
   }
 
   boolean isPaused(long nowNs) {
@@ -57,26 +62,61 @@ final class RoomYield {
     return deleting != null && nowNs - deleting.beganNs() < limitNs;
   }
 
-  /** The disk has a replica of a volume that has ended. */
-  void onDeleting(long nowNs) {
-    deleting = new Deleting(deleting == null ? nowNs : deleting.beganNs(), nowNs);
+  /**
+   * The filesystem has a replica of a volume that has ended.
+   *
+   * @param room of all ended and waiting volumes
+   */
+  void onDeleting(Room room, long nowNs) {
+    deleting =
+        deleting == null
+            ? new Deleting(nowNs, nowNs, room)
+            : new Deleting(deleting.beganNs(), nowNs, deleting.room().max(room));
   }
 
   /**
-   * Returns the volumes to end.
+   * Returns the volumes to end: none unless a change waits, and they free enough together.
    *
-   * @param shares in the order of their deletion
+   * @param volumes in the order of their deletion
+   * @param freed by the end of some of them
    */
-  List<Long> onLook(Fill fill, List<Share> shares, long nowNs) {
-    hasShares = !shares.isEmpty();
-    long stepBytes = 1 + (long) (STEP_SHARE * (fill.usedBytes() + fill.freeBytes()));
-    long wantedBytes = isPaused(nowNs) ? 0 : Math.max(fill.excessBytes(), awaited ? stepBytes : 0);
-    List<Long> chosen = new ArrayList<>();
-    for (int i = 0; i < shares.size() && wantedBytes > 0; i++) {
-      chosen.add(shares.get(i).volume());
-      wantedBytes -= shares.get(i).bytes();
-      deleting = new Deleting(nowNs, nowNs);
+  <V> List<V> onLook(
+      List<V> volumes, Function<List<V>, Room> freed, Predicate<UUID> alive, long nowNs) {
+    awaited.keySet().removeIf(alive.negate());
+    Room lacking = awaited.values().stream().reduce(Room.NONE, Room::max);
+    if (lacking.isNone() || isPaused(nowNs) || !freed.apply(volumes).covers(lacking)) {
+      return List.of();
     }
+    List<V> chosen = new ArrayList<>();
+    Predicate<List<V>> enough =
+        more -> freed.apply(Stream.concat(chosen.stream(), more.stream()).toList()).covers(lacking);
+    for (List<V> older = volumes; !enough.test(List.of()); ) {
+      int index = lastNeeded(older, enough);
+      chosen.addFirst(older.get(index));
+      older = older.subList(0, index);
+    }
+    awaited.clear();
+    deleting = new Deleting(nowNs, nowNs, supply(freed.apply(volumes), nowNs));
     return chosen;
+  }
+
+  /**
+   * The index of the first volume that is enough together with all older ones. Those may turn out
+   * not to be needed beside it.
+   *
+   * @param enough holds for all the volumes together
+   */
+  static <V> int lastNeeded(List<V> volumes, Predicate<List<V>> enough) {
+    int low = 0;
+    int high = volumes.size() - 1;
+    while (low < high) {
+      int middle = (low + high) / 2;
+      if (enough.test(volumes.subList(0, middle + 1))) {
+        high = middle;
+      } else {
+        low = middle + 1;
+      }
+    }
+    return low;
   }
 }

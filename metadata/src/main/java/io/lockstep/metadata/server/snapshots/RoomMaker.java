@@ -71,8 +71,12 @@ public final class RoomMaker {
     Map<UUID, DiskPressure.Fill> fills = new HashMap<>();
     for (UUID id : daemons.addresses().keySet()) {
       if (daemons.isAlive(id, context.nowNs())) {
+        Daemons.Daemon daemon = daemons.get(id);
+        // Deleted volumes give up their room when a write needs it (P48).
+        long yielding = daemon.yielding().bytes();
         fills.put(
-            id, new DiskPressure.Fill(daemons.get(id).usedBytes(), daemons.get(id).freeBytes()));
+            id,
+            new DiskPressure.Fill(daemon.usedBytes() - yielding, daemon.freeBytes() + yielding));
       }
     }
     return fills;

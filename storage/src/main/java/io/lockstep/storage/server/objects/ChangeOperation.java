@@ -5,6 +5,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.Room;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.TakenRanges;
@@ -15,6 +16,7 @@ import io.lockstep.storage.marks.WriteContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.InlineObjects;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ReservedSpace;
@@ -254,11 +256,7 @@ abstract class ChangeOperation extends RequestOperation {
     }
     checkInode(agent);
     if (!tryTakeSpace(agent, object)) {
-      if (bytesWanted(object) < agent.space().capacityBytes()
-          && agent.space().coming().tryAwait(agent.nowNs())) {
-        throw new Outcome(ErrorCode.BUSY, "a deleted volume is giving up its room on this disk");
-      }
-      throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+      throw refusal(agent, DiskSpace.full());
     }
     if (view.mode() == MemberMode.WO && agent.table().hasTooMuchTaken()) {
       throw new Outcome(
@@ -292,9 +290,22 @@ abstract class ChangeOperation extends RequestOperation {
   }
 
   private void checkInode(DiskAgent agent) throws Outcome {
-    if (touchesData() && !object.exists()) {
-      agent.space().inodes().checkRoom(1);
+    try {
+      if (needsInode()) {
+        agent.space().inodes().checkRoom(1);
+      }
+    } catch (Outcome full) {
+      throw refusal(agent, full);
     }
+  }
+
+  private boolean needsInode() {
+    return touchesData() && !object.exists();
+  }
+
+  private Outcome refusal(DiskAgent agent, Outcome full) {
+    Room wanted = new Room(bytesWanted(object), needsInode() ? 1 : 0);
+    return agent.space().refusal(replica().set, wanted, full, agent.nowNs());
   }
 
   @Override

@@ -128,7 +128,7 @@ final class BlockSharing {
         return false;
       }
       if (!agent.space().tryTake(loan.rowBytes(), agent.nowNs())) {
-        throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+        throw agent.space().refusal(owner.replica().set, loan.rowBytes(), agent.nowNs());
       }
       return true;
     }

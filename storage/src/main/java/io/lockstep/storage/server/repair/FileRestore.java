@@ -5,11 +5,13 @@ import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.Room;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.ObjectTask;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.disk.ScrubState.Result;
+import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.SparseFile;
 import io.lockstep.storage.store.StoredObject;
@@ -196,7 +198,7 @@ final class FileRestore {
       int length = (int) Math.min(piece.getValue().length, end - piece.getKey());
       long written = target.write(ByteBuffer.wrap(piece.getValue(), 0, length), piece.getKey());
       if (written > 0 && !context.space().tryTake(written, context.nowNs())) {
-        throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+        throw context.space().refusal(Room.ofBytes(written), DiskSpace.full(), context.nowNs());
       }
     }
   }

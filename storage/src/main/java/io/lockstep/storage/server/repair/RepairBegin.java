@@ -60,7 +60,7 @@ final class RepairBegin extends RepairOperation {
       return false;
     }
     if (!object().exists() && source.sizeBytes() > 0) {
-      agent.space().inodes().checkRoomForRepair();
+      agent.space().checkInodeForRepair(owner.replica().set, agent.nowNs());
     }
     scope = scope(agent);
     Set<Integer> missedBy = behind();

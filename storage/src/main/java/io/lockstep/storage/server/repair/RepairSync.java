@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.Room;
 import io.lockstep.storage.heal.Wave;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.repair.Repair;
@@ -85,9 +86,11 @@ final class RepairSync extends RepairOperation {
                 && agent.space().tryTake(needed, agent.nowNs())
                 && reservation.tryPreallocate(step));
     if (!held && reserved.onDisk && owner.repair().isHeal()) {
-      throw new Outcome(
-          ErrorCode.NO_SPACE,
-          "the disk of this member has no room for what fallocate has reserved");
+      Outcome full =
+          new Outcome(
+              ErrorCode.NO_SPACE,
+              "the disk of this member has no room for what fallocate has reserved");
+      throw agent.space().refusal(owner.replica().set, Room.ofBytes(needed), full, agent.nowNs());
     }
     if (!held) {
       LOG.warn("object {}: the disk has no room for what fallocate has reserved", object().key());

@@ -3,10 +3,12 @@ package io.lockstep.storage.server.repair;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.Room;
 import io.lockstep.storage.marks.DirtyMark;
 import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -69,7 +71,9 @@ final class RepairWrite extends RepairOperation {
             ? agent.space().tryTakeUrgently(got.length(), agent.nowNs())
             : agent.space().tryTake(got.length(), agent.nowNs());
     if (!fits && !object().reservation().needsNoSpace(List.of(got), agent.space())) {
-      throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+      throw urgent
+          ? agent.space().refusal(Room.ofBytes(got.length()), DiskSpace.full(), agent.nowNs())
+          : agent.space().refusal(owner.replica().set, got.length(), agent.nowNs());
     }
     for (Range range : agent.healRules().writable(taken(), got.offset(), got.end())) {
       object().write(range.offset(), slice(range.offset() - got.offset(), range.length()));

@@ -72,7 +72,7 @@ final class SmallCopyBegin extends RepairOperation {
       throw new Outcome(ErrorCode.BUSY, "too many files of this member wait for a sync");
     }
     if (!agent.space().tryTake(bytes.length, agent.nowNs())) {
-      throw new Outcome(ErrorCode.NO_SPACE, "the disk of this member is full");
+      throw agent.space().refusal(owner.replica().set, bytes.length, agent.nowNs());
     }
     ObjectMarks half =
         agent.repair().onBegin(repair, copy(), repair.seal(), null, absent, Regions.ALL);
@@ -92,7 +92,7 @@ final class SmallCopyBegin extends RepairOperation {
     if (birth != null) {
       agent.inline().onCopyCommitted(birth);
     } else {
-      agent.space().inodes().checkRoomForRepair();
+      agent.space().checkInodeForRepair(owner.replica().set, agent.nowNs());
       for (Range part : data) {
         ByteBuffer slice = ByteBuffer.wrap(bytes).slice((int) part.offset(), (int) part.length());
         object().write(part.offset(), new ByteBuffer[] {slice});

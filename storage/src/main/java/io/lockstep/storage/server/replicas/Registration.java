@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.RetryPause;
+import io.lockstep.core.Room;
 import io.lockstep.storage.server.StorageDaemonOptions;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskLog;
@@ -13,6 +14,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.DirectoryAges;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.DaemonHeartbeat;
+import io.lockstep.wire.message.DaemonHeartbeatReply;
 import io.lockstep.wire.message.DirectoryAge;
 import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.RegisterDaemonReply;
@@ -21,7 +23,9 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetConfigMessage;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -323,6 +327,7 @@ public final class Registration {
     }
     DaemonHeartbeat.Builder heartbeat = DaemonHeartbeat.newBuilder();
     backups.accept(heartbeat);
+    Room lacking = context.space().takeLacking();
     master.ask(
         Request.newBuilder()
             .setDaemonHeartbeat(
@@ -335,7 +340,8 @@ public final class Registration {
                     .setUsedBytes(context.space().usedBytes())
                     .setDirectory(context.data().root().toString())
                     .setDiskError(diskError())
-                    .setAwaitsRoom(context.space().coming().takeAwaited())
+                    .setAwaitsRoom(!lacking.isNone())
+                    .setLacking(Convert.message(lacking))
                     .setCrowded(context.counters().crowded.getAndSet(false))
                     .addAllFlushes(context.counters().flushes())
                     .setDamaged(!fresh.damage().isEmpty())
@@ -349,6 +355,15 @@ public final class Registration {
                     .addAllReplicas(rows.get()))
             .build(),
         this::onHeartbeatReply);
+  }
+
+  private void onRoomTold(DaemonHeartbeatReply told) {
+    // A master of version 0.6 names no amount.
+    Room unnamed = told.getRoomCanCome() ? Room.ofBytes(context.space().usedBytes()) : Room.NONE;
+    Room coming = told.hasComingRoom() ? Convert.room(told.getComingRoom()) : unnamed;
+    Map<Long, Room> limits = new HashMap<>();
+    told.getChangeLimitsMap().forEach((set, limit) -> limits.put(set, Convert.room(limit)));
+    context.space().coming().onTold(coming, limits, context.nowNs());
   }
 
   private String diskError() {
@@ -391,7 +406,7 @@ public final class Registration {
     master.onMasters(reply.getDaemonHeartbeat().getMastersList());
     onRevoked.accept(reply.getDaemonHeartbeat().getRevokedList());
     context.healRate().set(reply.getDaemonHeartbeat().getHealBytesPerSecond());
-    context.space().coming().onTold(reply.getDaemonHeartbeat().getRoomCanCome(), context.nowNs());
+    onRoomTold(reply.getDaemonHeartbeat());
     if (reply.getDaemonHeartbeat().getRegister()) {
       register();
     }

@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
     name = "delete",
     description = {
       "Deletes a volume with its snapshots. Its name is free at once.",
-      "For a day, volume undelete brings it back, unless its room was needed. The command says if the deletion is final at once."
+      "For a day, volume undelete brings it back, unless a write or repair has needed its room. The command says if the deletion is final at once."
     },
     footer = {"", "Example: lockstep volume delete photos --force"})
 public final class VolumeDeleteCommand implements Callable<Integer> {
@@ -118,7 +118,7 @@ public final class VolumeDeleteCommand implements Callable<Integer> {
               + contents
               + "; until "
               + Words.time(DeletedRows.expiresMs(after))
-              + ", unless its room is needed, this brings it back: lockstep volume undelete "
+              + ", unless a write or repair needs its room, this brings it back: lockstep volume undelete "
               + which);
       err.println("to delete it for good: lockstep volume delete " + which + " --now");
     } else if (row.getInodes() == 0 && snapshots.isEmpty()) {
@@ -136,6 +136,7 @@ public final class VolumeDeleteCommand implements Callable<Integer> {
     if (!before.getState().equals("LIVE") || !before.getOptions().getRestoredAt().isEmpty()) {
       return ", because it was unfinished, or being deleted already";
     }
+    // A master of version 0.6 also ends a volume on a nearly full disk, and says so.
     return reply.getMessage().isEmpty()
         ? ", because the cluster is below feature level 6"
         : ", because " + reply.getMessage();
