@@ -1,11 +1,13 @@
 package io.lockstep.metadata.catalogue;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Revocation;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.IdentityRecord;
+import io.lockstep.wire.message.RevokeIdentity;
 import io.lockstep.wire.message.TokenRecord;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,10 +58,7 @@ public final class Identities {
         Integer.MAX_VALUE);
   }
 
-  /**
-   * The certificates that are refused: names, and {@code name<generation} for all before the last
-   * enrolment of a name. No name has a {@code <}.
-   */
+  /** The texts of all {@link Revocation}s. */
   public List<String> revoked() {
     List<String> revoked = new ArrayList<>();
     for (IdentityRecord identity : all()) {
@@ -67,10 +66,20 @@ public final class Identities {
         revoked.add(identity.getName());
       }
       if (identity.getGeneration() > 0) {
-        revoked.add(identity.getName() + "<" + identity.getGeneration());
+        revoked.add(new Revocation(identity.getName(), identity.getGeneration()).text());
       }
     }
     return revoked;
+  }
+
+  /** The operation that adds this entry to {@link #revoked}, whether or not its name is known. */
+  public static RevokeIdentity operation(String entry) {
+    Revocation revocation = Revocation.of(entry);
+    return RevokeIdentity.newBuilder()
+        .setName(revocation.name())
+        .setUnknownOk(true)
+        .setBelowGeneration(revocation.below() == Revocation.ALL ? 0 : revocation.below())
+        .build();
   }
 
   static void put(KvTransaction state, AuthorityRecord authority) {

@@ -85,7 +85,8 @@ public final class IdentityOperations {
     }
     // The new certificate replaces the old one at its next renewal, so it must be good for the
     // same.
-    return roles(owner.getGrantsList()).equals(roles(token.getGrantsList()))
+    return owner.getGrantsCount() == 0
+            || roles(owner.getGrantsList()).equals(roles(token.getGrantsList()))
         ? Replies.OK
         : Replies.failure(
             ErrorCode.EXISTS,
@@ -206,7 +207,10 @@ public final class IdentityOperations {
   /** Adds an identity that has a certificate already, or notes the end of its renewed one. */
   Reply note(KvTransaction state, IdentityRecord identity) {
     IdentityRecord known = new Identities(state).identity(identity.getName());
-    if (known == null) {
+    if (known == null
+        || (known.getOutdated()
+            && known.getRevokedNs() == 0
+            && identity.getGeneration() >= known.getGeneration())) {
       Identities.put(state, identity);
     } else if (identity.getGeneration() >= known.getGeneration()
         && identity.getExpiresNs() > known.getExpiresNs()) {
@@ -225,6 +229,14 @@ public final class IdentityOperations {
     }
     if (identity == null && revoke.getUnknownOk()) {
       identity = IdentityRecord.newBuilder().setName(name).build();
+    }
+    if (identity != null && revoke.getBelowGeneration() > 0) {
+      if (identity.getGeneration() < revoke.getBelowGeneration()) {
+        IdentityRecord.Builder later = identity.toBuilder().setOutdated(true).clearExpiresNs();
+        later.setGeneration(revoke.getBelowGeneration()).setEnrolledNs(nowNs);
+        Identities.put(state, later.build());
+      }
+      return Replies.OK;
     }
     if (identity != null) {
       boolean again = identity.getRevokedNs() != 0;

@@ -174,7 +174,7 @@ final class SessionOperations {
   /** Ends the sessions of the name in the same step, so that none outlives a change of leader. */
   Reply revoke(KvTransaction state, RevokeIdentity revoke, long nowNs) {
     Reply reply = identities.revoke(state, revoke, nowNs);
-    if (!Replies.isOk(reply)) {
+    if (!Replies.isOk(reply) || revoke.getBelowGeneration() > 0) {
       return reply;
     }
     Estates.deleteIf(state, estate -> estate.getClient().equals(revoke.getName()));

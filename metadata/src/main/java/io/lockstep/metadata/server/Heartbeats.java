@@ -191,7 +191,7 @@ final class Heartbeats {
         DaemonHeartbeatReply.newBuilder()
             .setLevel(context.level())
             .addAllMasters(lead.lasting.name().masters().get())
-            .addAllRevoked(lead.revoked)
+            .addAllRevoked(lead.revoked.all())
             .setHealBytesPerSecond(lead.healBytesPerSecond);
     if (!daemons.isCurrent(said) || !lead.stamps.agreesWith(id, said.getMemory())) {
       reply.setRegister(true);
@@ -204,6 +204,7 @@ final class Heartbeats {
       reply.setStepDown(said.getDamaged() && lead.oldCopies.tryRelease(id, lead.sets.epochsOf(id)));
       // A daemon that has run since before the backup does not register with a restored master.
       lead.upgrades.raise(said.getLevel(), raised -> {});
+      lead.revoked.onRemembered(said.getRevokedList(), context.level());
       lead.settler.maybeFetchMissing(said.getReplicasList());
       for (ReplicaRow replica : said.getReplicasList()) {
         if (lead.sets.epoch(replica.getSet()) == 0) {

@@ -8,7 +8,6 @@ import io.lockstep.metadata.catalogue.BadPaths;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.CloneRecords;
 import io.lockstep.metadata.catalogue.Deletions;
-import io.lockstep.metadata.catalogue.Identities;
 import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.metadata.kv.KvReader;
@@ -105,6 +104,7 @@ final class Leadership {
   final SpaceSurveys surveys;
   final AutomaticBackups backups;
   final AccountKeeper accounts;
+  final RevokedCertificates revoked;
   private final Sessions sessions;
   private final Reaper reaper;
   private final InodeIndexer indexer;
@@ -117,7 +117,6 @@ final class Leadership {
   private final Historian historian;
 
   // From the log, for the answers to heartbeats.
-  List<String> revoked = List.of();
   long healBytesPerSecond;
 
   /** Whether a fallback has brought back files that this term of lockd has seen deleted. */
@@ -175,6 +174,7 @@ final class Leadership {
     reverts = new Reverts(context, sets, settler);
     clones = new Clones(context, volumes, sets, settler, daemons);
     surveys = new SpaceSurveys(context, lasting.threads(), lasting.changes(), status::volume);
+    revoked = new RevokedCertificates(lockdHost::revoke);
     accounts = new AccountKeeper(context, sessions);
     historian = new Historian(context, lasting, daemons, accounts);
   }
@@ -188,7 +188,7 @@ final class Leadership {
     Catalogue catalogue = new Catalogue(state);
     List<VolumeRecord> all = catalogue.volumes();
     upgrades.raiseIfNew(lasting.options().firstLevel());
-    revoked = new Identities(state).revoked();
+    revoked.start(state);
     healBytesPerSecond = catalogue.healBytesPerSecond();
     catalogue.daemons().forEach(daemons::onRegistered);
     all.forEach(volume -> addSets(catalogue, volume.getVolume()));
@@ -299,7 +299,7 @@ final class Leadership {
     VolumeRow volume = reply.getVolume().getVolume();
     reply.getEndedSessionsList().forEach(ended -> lasting.lockd().onSessionEnded(ended, false));
     switch (operation.getBodyCase()) {
-      case REVOKE_IDENTITY -> revoked = new Identities(state).revoked();
+      case REVOKE_IDENTITY -> revoked.onChanged(state);
       case SET_HEAL_RATE -> healBytesPerSecond = catalogue.healBytesPerSecond();
       case REGISTER_DAEMON ->
           Optional.ofNullable(

@@ -129,7 +129,9 @@ final class LockdHost implements Master {
           if (Replies.isOk(reply)) {
             List<Long> ended = reply.getRevokeIdentity().getSessionsList();
             LOG.info(
-                "'{}' is revoked, and its {} sessions have ended", revoke.getName(), ended.size());
+                "certificates of '{}' are revoked, and {} sessions have ended",
+                revoke.getName(),
+                ended.size());
             ended.forEach(session -> lockd.onSessionEnded(session, false));
           }
           then.accept(reply);

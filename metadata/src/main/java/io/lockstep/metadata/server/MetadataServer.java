@@ -535,6 +535,11 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
 
   private void admit(OpenSession asked, Responder responder) {
     PeerIdentity peer = responder.peer();
+    Reply checked = lead.revoked.checkSession(peer.holder());
+    if (!Replies.isOk(checked)) {
+      responder.reply(checked);
+      return;
+    }
     OpenSession open =
         asked.toBuilder()
             .setClient(peer.holder().name())

@@ -120,6 +120,8 @@ final class FakeDaemon implements Peer {
   /** What its heartbeats report. */
   volatile List<ReplicaRow> rows = List.of();
 
+  volatile List<String> revoked = List.of();
+
   Request heartbeat() {
     DaemonHeartbeat.Builder said = DaemonHeartbeat.newBuilder();
     if (lacking != null) {
@@ -128,6 +130,7 @@ final class FakeDaemon implements Peer {
     return Request.newBuilder()
         .setDaemonHeartbeat(
             said.addAllReplicas(rows)
+                .addAllRevoked(revoked)
                 .setAwaitsRoom(awaitsRoom)
                 .setDaemon(Convert.message(id))
                 .setIncarnation(incarnation)

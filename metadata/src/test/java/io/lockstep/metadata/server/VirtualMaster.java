@@ -102,7 +102,7 @@ final class VirtualMaster extends MasterRig {
       server.keepingHistory(server);
     }
     start();
-    keepBeating();
+    agent.schedule(0, this::keepBeating);
   }
 
   /** For a part that a test builds itself. It uses this master's log and state. */

@@ -26,6 +26,7 @@ import io.lockstep.storage.server.replicas.MasterLink;
 import io.lockstep.storage.server.replicas.QuarantineKeeper;
 import io.lockstep.storage.server.replicas.RebuildRoom;
 import io.lockstep.storage.server.replicas.Registration;
+import io.lockstep.storage.server.replicas.RememberedRevocations;
 import io.lockstep.storage.server.replicas.SpaceGauge;
 import io.lockstep.storage.server.replicas.StampKeeper;
 import io.lockstep.storage.store.DamageNote;
@@ -107,7 +108,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final Set<Long> inStep = new HashSet<>();
   private Registration registration;
   private volatile LongConsumer whenRegistered = cluster -> {};
-  private volatile Consumer<List<String>> whenRevoked = names -> {};
+  private final RememberedRevocations revoked;
   private volatile BooleanSupplier down = () -> false;
   private volatile String announced = "";
   private volatile boolean registered;
@@ -129,6 +130,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.quarantine = new QuarantineKeeper(context);
     this.replicas = new ReplicaKeeper(context, rules, quarantine);
     this.stamps = new StampKeeper(context);
+    this.revoked = new RememberedRevocations(context.data());
     configs.whenRenumbered(replicas::onRenumbered);
     this.listings = new Listings(context.db(), context.directories(), context.layers());
     this.relay = new Relay(context);
@@ -321,11 +323,11 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   }
 
   /**
-   * Sets who learns the names whose certificates are refused. Called on the control agent after
-   * each heartbeat, with all names.
+   * Sets who learns which certificates are refused: at once, and on the control agent after each
+   * heartbeat. Call it before {@link #start}.
    */
   public void whenRevoked(Consumer<List<String>> listener) {
-    whenRevoked = listener;
+    revoked.watch(listener);
   }
 
   /** Sets when the daemon sends no heartbeats, as its disk hangs. Call it before {@link #start}. */
@@ -352,7 +354,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             address,
             this::rows,
             this::onRegistered,
-            names -> whenRevoked.accept(names),
+            revoked,
             onFatal);
     registration.holdWhile(down);
     registration.whenOld(() -> oldCopy = true);

@@ -11,6 +11,7 @@
  * DIR/identity               kind, version, cluster, daemon
  * DIR/incarnation            kind, version, number of starts
  * DIR/stamp                  how new the directory is: see StampFile
+ * DIR/revoked                the certificates that the daemon refuses: see RevocationFile
  * DIR/lock                   held while the daemon runs
  * DIR/db/                    RocksDB
  * DIR/db/SYNCED              kind, version, how many changes RocksDB has synced at least

@@ -98,6 +98,8 @@ final class TestCluster implements AutoCloseable {
   volatile boolean roomCanCome;
 
   volatile boolean roomWasAwaited;
+  volatile List<String> revoked = List.of();
+  volatile List<String> remembered = List.of();
 
   private final CompletableFuture<Void> healed = new CompletableFuture<>();
   private final Map<Integer, StorageAgents> pools = new HashMap<>();
@@ -349,10 +351,14 @@ final class TestCluster implements AutoCloseable {
         if (request.getDaemonHeartbeat().getAwaitsRoom()) {
           roomWasAwaited = true;
         }
+        remembered = request.getDaemonHeartbeat().getRevokedList();
         request.getDaemonHeartbeat().getReplicasList().forEach(row -> notes.add(row.getNote()));
         responder.reply(
             Reply.newBuilder()
-                .setDaemonHeartbeat(DaemonHeartbeatReply.newBuilder().setRoomCanCome(roomCanCome))
+                .setDaemonHeartbeat(
+                    DaemonHeartbeatReply.newBuilder()
+                        .setRoomCanCome(roomCanCome)
+                        .addAllRevoked(revoked))
                 .build());
       }
       case GET_SET_CONFIGS -> responder.reply(configs());

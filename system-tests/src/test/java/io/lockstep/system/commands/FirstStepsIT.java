@@ -51,14 +51,13 @@ class FirstStepsIT {
 
   private static void revokedClientStaysOut(Operator operator, Operator laptop) throws Exception {
     laptop.types(operator.types("lockstep client add laptop").out());
+    operator.types("lockstep metadata backup ~/b && lockstep client revoke laptop");
     operator.types(
-        "lockstep metadata backup ~/b && lockstep client revoke laptop && lockstep cluster stop");
-    String restore = "cd ~/'my dir' && rm -r master && lockstep metadata restore ~/b --data master";
-    assertThat(shown(operator.types(restore)))
-        .contains("valid again")
-        .containsPattern("let in: .*laptop");
-    Said said = operator.types(restore + " --revoke laptop,typo");
-    assertThat(shown(said)).contains("shut out: laptop, typo (unknown");
+        "until grep -qs laptop ~/'my dir'/storage/revoked; do sleep 0.1; done; lockstep cluster stop");
+    Said said =
+        operator.types(
+            "cd ~/'my dir' && rm -r master && lockstep metadata restore ~/b --data master --revoke typo");
+    assertThat(shown(said)).contains("shut out: ", "typo (unknown");
     operator.types(said.out().substring(said.out().indexOf('(') + 1, said.out().indexOf(')')));
     assertThat(shown(laptop.tries("mkdir ~/m; lockstep mount demo ~/m"))).contains("revoked");
     laptop.types(operator.types("lockstep client add laptop2").out());

@@ -162,7 +162,7 @@ class MachineMistakesIT {
       // On another port, so that each address which a disk remembers is wrong.
       Said restored = ash.types(INIT + " --port 15240" + restore);
       assertThat(restored.err())
-          .contains("comes back with the replicas of ash", "valid again")
+          .contains("comes back with the replicas of ash", "stay revoked")
           .doesNotContain("revoke ash");
       oak.types(restored.out().strip() + " --machine oak-2 --port 15240 --disk ~/a");
 

@@ -198,7 +198,7 @@ final class MetadataCommand extends CommandGroup {
         paramLabel = "NAME",
         split = ",",
         description =
-            "revoke this client or machine again; the restore undoes revocations made after the backup")
+            "keep this client or machine out from the start, even before a storage daemon reports its revocation")
     private List<String> revoked = new ArrayList<>();
 
     @Option(
@@ -349,8 +349,8 @@ final class MetadataCommand extends CommandGroup {
       }
       valid.add("all that joined after the backup");
       return List.of(
-          "lockstep: warning: certificates that were revoked or replaced after the backup are valid again",
-          "  let in:   " + String.join(", ", valid),
+          "lockstep: certificates that were revoked or replaced after the backup are refused again as soon as a storage daemon at feature level 7 reports them",
+          "  otherwise let in: " + String.join(", ", valid),
           "  shut out: " + (out.isEmpty() ? "nobody" : String.join(", ", out)),
           "  to keep one out from the start: move "
               + Shell.quote(data)

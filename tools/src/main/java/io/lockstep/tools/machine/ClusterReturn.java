@@ -65,7 +65,7 @@ public final class ClusterReturn {
         "this is the cluster of %s; files that were created since then will be in lost+found"
             .formatted(backup.taken()));
     progress.accept(
-        "warning: certificates that were revoked since then are valid again; see lockstep client list");
+        "certificates that were revoked since then stay revoked if the disks were at feature level 7; see lockstep client list");
     progress.accept("next: join the other servers with their old --disk options; lockstep doctor");
   }
 

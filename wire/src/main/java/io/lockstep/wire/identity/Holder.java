@@ -2,6 +2,7 @@ package io.lockstep.wire.identity;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Revocation;
 import java.security.GeneralSecurityException;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
@@ -46,16 +47,9 @@ public record Holder(String name, List<Grant> grants, int generation) {
     this(name, grants, 0);
   }
 
-  /**
-   * Whether a list of revoked certificates has this one: as {@code name}, or as {@code
-   * name<generation} with a later generation.
-   */
+  /** Whether this certificate is refused by a list with the texts of {@link Revocation}s. */
   public boolean isIn(Set<String> revoked) {
-    String former = name + "<";
-    return revoked.contains(name)
-        || revoked.stream()
-            .filter(each -> each.startsWith(former))
-            .anyMatch(each -> generation < Integer.parseInt(each.substring(former.length())));
+    return new Revocation(name, generation + 1).isIn(revoked);
   }
 
   /**

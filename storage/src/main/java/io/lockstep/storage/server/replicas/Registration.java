@@ -53,7 +53,7 @@ public final class Registration {
   private final String address;
   private final Supplier<List<ReplicaRow>> rows;
   private final Runnable onRegistered;
-  private final Consumer<List<String>> onRevoked;
+  private final RememberedRevocations revoked;
   private final Consumer<Outcome> onFatal;
   private final RetryPause pauses;
   private boolean known;
@@ -85,7 +85,7 @@ public final class Registration {
       String address,
       Supplier<List<ReplicaRow>> rows,
       Runnable onRegistered,
-      Consumer<List<String>> onRevoked,
+      RememberedRevocations revoked,
       Consumer<Outcome> onFatal) {
     this.context = context;
     this.master = master;
@@ -96,7 +96,7 @@ public final class Registration {
     this.address = address;
     this.rows = rows;
     this.onRegistered = onRegistered;
-    this.onRevoked = onRevoked;
+    this.revoked = revoked;
     this.onFatal = onFatal;
     long heartbeatNs = context.options().heartbeatNs();
     this.pauses = new RetryPause(Math.min(RETRY_MIN_NS, heartbeatNs), heartbeatNs);
@@ -344,6 +344,7 @@ public final class Registration {
                     .setLacking(Convert.message(lacking))
                     .setCrowded(context.counters().crowded.getAndSet(false))
                     .addAllFlushes(context.counters().flushes())
+                    .addAllRevoked(revoked.all())
                     .setDamaged(!fresh.damage().isEmpty())
                     .setZone(context.options().zone())
                     .setDiskClass(context.options().diskClass())
@@ -404,7 +405,7 @@ public final class Registration {
     stamps.onStamp(
         reply.getDaemonHeartbeat().getStamp(), reply.getDaemonHeartbeat().getEpochsList());
     master.onMasters(reply.getDaemonHeartbeat().getMastersList());
-    onRevoked.accept(reply.getDaemonHeartbeat().getRevokedList());
+    revoked.onLeadersList(reply.getDaemonHeartbeat().getRevokedList());
     context.healRate().set(reply.getDaemonHeartbeat().getHealBytesPerSecond());
     onRoomTold(reply.getDaemonHeartbeat());
     if (reply.getDaemonHeartbeat().getRegister()) {
