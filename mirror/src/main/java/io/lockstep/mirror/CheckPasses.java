@@ -71,8 +71,7 @@ final class CheckPasses {
     PairRow pair = MirrorMasters.find(masters.pairs(), masters.base());
     if (pair == null) {
       throw new Outcome(
-          ErrorCode.STALE_HANDLE,
-          "the source has lost the snapshot of the newest copy; the next round will resync");
+          ErrorCode.STALE_HANDLE, "the source has lost the snapshot of the newest copy");
     }
     MirrorPosition start = MirrorMasters.position(masters.record().getCheck().getPosition());
     if (start == null || !start.getOrdersList().containsAll(orders)) {

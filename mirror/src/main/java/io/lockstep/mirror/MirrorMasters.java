@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.vfs.MasterPort;
@@ -26,7 +27,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Talks to the masters of both sites about one mirror: reads its record, logs positions, and
- * reports. It keeps the newest answer of the mirror's master. Confined to the walking thread.
+ * reports. It keeps the newest answer of the mirror's master. No answer of a source that has lost
+ * the base gets past it, since that source may have gone back in time (P51). Confined to the
+ * walking thread.
  */
 final class MirrorMasters {
   private static final long CALL_NS = Times.DEFAULT.operationNs();
@@ -34,6 +37,8 @@ final class MirrorMasters {
   private static final long LAST_WORDS_NS = TimeUnit.SECONDS.toNanos(5);
   private static final long REPORT_NS = TimeUnit.SECONDS.toNanos(30);
   private static final int FORMAT = 1;
+  private static final String LOST_BASE =
+      "the source has lost the original of the newest copy, as after a metadata restore";
 
   private final MasterPort mirror;
   private final MasterPort source;
@@ -41,6 +46,7 @@ final class MirrorMasters {
   private final Clock clock;
   private final LinkPacer link;
   private MirrorRow row = MirrorRow.getDefaultInstance();
+  private int level;
   private long serial;
   private long sourceReportNs;
 
@@ -79,6 +85,17 @@ final class MirrorMasters {
   /** The id of the pair that the live tree stems from; 0 = none. */
   long base() {
     return row.getNewestIsBase() ? row.getNewest().getPair().getId() : 0;
+  }
+
+  /** The id of the pair that the source must keep, also during a resync; 0 = none. */
+  private long needed() {
+    // A master of version 0.6 does not name it.
+    return row.getBasePair() != 0 ? row.getBasePair() : base();
+  }
+
+  /** The mirror's session is open, in a cluster with this feature level. */
+  void onOpened(int featureLevel) {
+    level = featureLevel;
   }
 
   /** The orders that wait. */
@@ -134,7 +151,8 @@ final class MirrorMasters {
   }
 
   PairRow makeTarget(long id) throws Outcome {
-    PairRow made = find(ask(AskSource.newBuilder().setTarget(id).setBase(base()), SNAPSHOT_NS), id);
+    PairRow made =
+        find(ask(AskSource.newBuilder().setTarget(id).setBase(needed()), SNAPSHOT_NS), id);
     if (made == null) {
       throw new Outcome(ErrorCode.BUSY, "the source has not completed its snapshot");
     }
@@ -167,7 +185,7 @@ final class MirrorMasters {
   boolean maybeReportToSource() throws Outcome {
     boolean due = clock.nowNs() - sourceReportNs >= 0;
     if (due) {
-      reportToSource(record().getReport(), CALL_NS);
+      reportToSource(record().getReport());
     }
     return due;
   }
@@ -175,7 +193,7 @@ final class MirrorMasters {
   /** Says that nothing is under way or wrong. The source then deletes the former base. */
   void reportIdle() throws Outcome {
     log(AdvanceMirror.newBuilder().setReport(MirrorReport.getDefaultInstance()));
-    reportToSource(MirrorReport.getDefaultInstance(), CALL_NS);
+    reportToSource(MirrorReport.getDefaultInstance());
   }
 
   void reportFailure(String error) throws Outcome {
@@ -184,18 +202,48 @@ final class MirrorMasters {
   }
 
   void reportFailureToSource() throws Outcome {
-    reportToSource(record().getReport(), LAST_WORDS_NS);
+    askSource(reportOf(record().getReport()), LAST_WORDS_NS);
   }
 
-  private void reportToSource(MirrorReport report, long timeoutNs) throws Outcome {
-    long everySeconds = record().getSettings().getEverySeconds();
-    ask(
-        AskSource.newBuilder().setBase(base()).setEverySeconds(everySeconds).setReport(report),
-        timeoutNs);
+  private void reportToSource(MirrorReport report) throws Outcome {
+    ask(reportOf(report), CALL_NS);
     sourceReportNs = clock.nowNs() + REPORT_NS;
   }
 
+  private AskSource.Builder reportOf(MirrorReport report) {
+    long everySeconds = record().getSettings().getEverySeconds();
+    return AskSource.newBuilder().setBase(needed()).setEverySeconds(everySeconds).setReport(report);
+  }
+
   private SourceReply ask(AskSource.Builder question, long timeoutNs) throws Outcome {
+    SourceReply reply = askSource(question, timeoutNs);
+    if (needed() != 0 && find(reply, needed()) == null) {
+      onBaseLost(reply);
+    }
+    return reply;
+  }
+
+  /**
+   * Pauses the mirror. An older log can neither do that nor keep the base, so there each try fails
+   * until an operator orders a resync.
+   */
+  private void onBaseLost(SourceReply reply) throws Outcome {
+    if (level >= FeatureLevel.SEVENTH) {
+      String pauses = LOST_BASE + ", so the mirror pauses";
+      askSource(reportOf(MirrorReport.newBuilder().setError(pauses).build()), CALL_NS);
+      log(AdvanceMirror.newBuilder().setLostBase(needed()));
+      throw new Outcome(ErrorCode.READ_ONLY, pauses);
+    }
+    if (orders(MirrorOrder.Kind.RESYNC).isEmpty()
+        && find(reply, record().getRound().getTarget().getId()) == null) {
+      throw new Outcome(
+          ErrorCode.CONFLICT,
+          LOST_BASE
+              + ", and only feature level 7 can keep that copy: finish the upgrade of the mirror's cluster, or clone the copy there and run 'mirror resync'");
+    }
+  }
+
+  private SourceReply askSource(AskSource.Builder question, long timeoutNs) throws Outcome {
     try {
       return source.ask(Request.newBuilder().setAskSource(question).build(), timeoutNs).getSource();
     } catch (Outcome e) {

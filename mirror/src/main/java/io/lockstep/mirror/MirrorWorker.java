@@ -111,6 +111,8 @@ public final class MirrorWorker {
     served = Rounds.ids(masters.orders(MirrorOrder.Kind.values()));
     Sites sites =
         new Sites(openSource(), live, masters, link, options.budget, threads, options.checkpointNs);
+    // Fails if a successor has begun, whose base this later session at the source could displace.
+    masters.read();
     Rounds rounds = new Rounds(sites, options.random);
     CheckPasses checks = new CheckPasses(sites, rounds::isDue);
     while (!stopped.isDone() && masters.record().getState() == MirrorRecord.State.FOLLOWING) {
@@ -168,6 +170,9 @@ public final class MirrorWorker {
     if (readOnly && expected != 0 && opened.getVolume() != expected) {
       throw new Outcome(
           ErrorCode.STALE_HANDLE, "its volume " + volume + " is not the one that was followed");
+    }
+    if (!readOnly) {
+      masters.onOpened(opened.getLevel());
     }
     // A write buffer for each volume would lie outside the budget.
     ReplicationOptions unbuffered = options.replication.withWriteback(false);

@@ -60,6 +60,10 @@ public final class MirrorRounds {
     if (session == null || session.getKind() != needed) {
       return ENDED;
     }
+    long lost = note.getAdvance().getLostBase();
+    if (lost != 0) {
+      return new MirrorSwitches(state, session.getVolume(), nowNs).onBaseLost(lost);
+    }
     return note.hasAsk()
         ? Followers.report(state, session, note.getAsk(), nowNs)
         : advance(state, session, note.getAdvance(), nowNs / VolumeMirroring.MILLISECOND_NS);
@@ -185,18 +189,20 @@ public final class MirrorRounds {
     VolumeMirroring mirrors = new VolumeMirroring(state, volume);
     MirrorRecord.Builder record = mirrors.record().toBuilder();
     Pair.Builder pair = record.getRound().getTarget().toBuilder().clearFollower();
-    pair.setCommittedMs(nowNs / VolumeMirroring.MILLISECOND_NS);
+    long nowMs = nowNs / VolumeMirroring.MILLISECOND_NS;
+    pair.setCommittedMs(nowMs);
     SnapshotOperations.replace(state, volume, made.toBuilder().setPair(pair).build());
     record.clearRound().clearNeedsResync().setBaseSnapshot(made.getSnapshot());
     record.getReportBuilder().clearError();
     VolumeMirroring.put(state, volume, record);
+    VolumeMirroring.changePairs(state, volume, each -> PairHistory.onCommit(each, nowMs));
     Set<String> mounted =
         new Catalogue(state)
             .sessions().stream()
                 .filter(each -> each.getVolume() == volume)
                 .map(SessionRecord::getSnapshot)
                 .collect(Collectors.toSet());
-    for (SnapshotRecord old : PairHistory.surplus(mirrors.history())) {
+    for (SnapshotRecord old : PairHistory.surplus(mirrors.history(), nowMs)) {
       if (!mounted.contains(old.getName())) {
         VolumeMirroring.maybeRetire(state, volume, old);
       }

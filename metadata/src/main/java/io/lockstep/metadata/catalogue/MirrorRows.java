@@ -75,7 +75,10 @@ public final class MirrorRows {
     if (!mirrors.isMirror()) {
       return row.build();
     }
-    row.setNewestIsBase(newest.isPresent() && newest.equals(mirrors.base()) && !needsResync);
+    Optional<SnapshotRecord> base = mirrors.base();
+    row.setBasePair(base.map(it -> it.getPair().getId()).orElse(0L));
+    row.setBaseLost(base.filter(it -> it.getSparedUntilMs() != 0).isPresent());
+    row.setNewestIsBase(row.getBasePair() != 0 && newest.equals(base) && !needsResync);
     Optional<SessionRecord> writer =
         MirrorSessions.writer(catalogue.sessions(), volume.getVolume());
     writer.ifPresent(session -> row.setService(session.getHost()));
@@ -84,12 +87,30 @@ public final class MirrorRows {
     boolean retries = !error.isEmpty() && nowMs - record.getReportedMs() < RETRY_MS;
     String cause =
         switch (record.getState()) {
-          case PAUSED -> "it is paused: " + error;
+          case PAUSED ->
+              "it is paused: "
+                  + error
+                  + (row.getBaseLost() ? "; " + waysOn(volume.getName(), "") : "");
           case JOINING -> because("the masters prepare it to follow", error);
           case PROMOTING -> because("it is being promoted", error);
           default -> cause(row, writer.isPresent() || retries ? "" : "no service runs it");
         };
     return row.setCause(cause).build();
+  }
+
+  /**
+   * What an operator can do with a mirror that has paused because its source has lost the base.
+   *
+   * @param cluster the options that name the cluster in a command
+   */
+  public static String waysOn(String volume, String cluster) {
+    return "to take over with that copy: lockstep mirror promote %s --force%s; to follow the source again, and keep the copy for 30 days: lockstep mirror follow %s%s"
+        .formatted(volume, cluster, volume, cluster);
+  }
+
+  /** Whether the mirror waits for an operator to take one of the {@link #waysOn}. */
+  public static boolean awaitsChoice(MirrorRow row) {
+    return row.getBaseLost() && row.getRecord().getState() == State.PAUSED;
   }
 
   private MirrorRow of(VolumeRecord volume, MirrorRecord source, Follower follower) {

@@ -447,7 +447,28 @@ public final class MirrorSwitches {
     record.setState(next).setSinceMs(nowMs).clearSwitching().clearReport();
   }
 
-  // ---- when the cluster goes back in time
+  // ---- when a site goes back in time
+
+  /**
+   * The source drops the ids of its pairs at a restore, and gives the pairs up at a fallback. The
+   * base may then have files that exist nowhere else, so an operator chooses which site is right.
+   */
+  Reply onBaseLost(long id) {
+    Optional<SnapshotRecord> base = mirrors.base().filter(it -> it.getPair().getId() == id);
+    if (base.isEmpty()) {
+      return Replies.failure(ErrorCode.CONFLICT, "the mirror has another base by now");
+    }
+    SnapshotRecord.Builder lost = base.orElseThrow().toBuilder();
+    // Without its id, it needs no twin at the source. And a restore may have undone a demotion.
+    lost.getPairBuilder().clearId().clearDemoted();
+    PairHistory.onLost(lost);
+    SnapshotOperations.replace(state, volume.getVolume(), lost.build());
+    stop(
+        "its source has lost the original of the copy %s, by a metadata restore, by accept-old, or because that snapshot was deleted; this copy may have files that the source lacks"
+            .formatted(lost.getName()));
+    store();
+    return endServices();
+  }
 
   /**
    * After the backup, the volume may have been promoted and written, and the replicas have gone on.

@@ -10,7 +10,10 @@ import java.util.Set;
 /**
  * Decides which pairs a mirror keeps: the last 12, and the first of each of the last 48 hours and
  * 30 days that have any. Only the mirror's own clock counts, and hours without a pair use up
- * nothing. So neither the source nor an outage can shorten the history. Immutable.
+ * nothing. So neither the source nor an outage can shorten the history.
+ *
+ * <p>A pair that the source has lost may be the only copy of the newest files. It stays for 30 days
+ * from the next commit, so a long pause uses up none of them. Immutable.
  */
 final class PairHistory {
   private static final int LAST = 12;
@@ -20,14 +23,26 @@ final class PairHistory {
 
   private PairHistory() {}
 
+  static void onLost(SnapshotRecord.Builder pair) {
+    pair.setSparedUntilMs(Long.MAX_VALUE);
+  }
+
+  /** Begins the 30 days of a lost pair, unless they have begun. */
+  static void onCommit(SnapshotRecord.Builder pair, long nowMs) {
+    pair.setSparedUntilMs(Math.min(pair.getSparedUntilMs(), nowMs + DAYS * 24 * HOUR_MS));
+  }
+
   /**
    * @param history oldest first
    */
-  static List<SnapshotRecord> surplus(List<SnapshotRecord> history) {
+  static List<SnapshotRecord> surplus(List<SnapshotRecord> history, long nowMs) {
     Set<SnapshotRecord> kept = new HashSet<>(last(history, LAST));
     kept.addAll(last(firstOfEach(history, HOUR_MS), HOURS));
     kept.addAll(last(firstOfEach(history, 24 * HOUR_MS), DAYS));
-    return history.stream().filter(each -> !kept.contains(each)).toList();
+    return history.stream()
+        .filter(each -> !kept.contains(each))
+        .filter(each -> each.getSparedUntilMs() <= nowMs)
+        .toList();
   }
 
   private static List<SnapshotRecord> firstOfEach(List<SnapshotRecord> history, long periodMs) {

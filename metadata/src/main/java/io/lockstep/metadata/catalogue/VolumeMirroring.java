@@ -111,10 +111,11 @@ public record VolumeMirroring(KvReader state, long volume) {
       return Replies.OK;
     }
     String user = follower.isEmpty() ? "mirroring" : "the mirror '" + follower + "'";
+    String needs = follower.isEmpty() ? "needs" : "pauses and needs";
     return Replies.failure(
         ErrorCode.NOT_PERMITTED,
-        "%s goes on from snapshot '%s', and needs a resync without it: --force deletes it anyway"
-            .formatted(user, snapshot.getName()));
+        "%s goes on from snapshot '%s', and %s a resync without it: --force deletes it anyway"
+            .formatted(user, snapshot.getName(), needs));
   }
 
   static Optional<SnapshotRecord> last(List<SnapshotRecord> snapshots) {

@@ -4,6 +4,7 @@ import static io.lockstep.metadata.catalogue.EventTable.notice;
 import static io.lockstep.metadata.catalogue.EventTable.warning;
 
 import io.lockstep.core.Phrases;
+import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.wire.message.MirrorRow;
 
 /** What the history says about a mirror, at either site. Confined to its caller. */
@@ -23,6 +24,15 @@ public record MirrorTopics(MirrorRow row, Chronicle.Round round) {
         row.getLate() || (behind && round.severity(key) > 0) ? 1 : 0,
         warning("mirror-late", name, mirror + " is " + lag + " behind: " + row.getCause()),
         notice("mirror-current", name, mirror + " has caught up"));
+    if (MirrorRows.awaitsChoice(row)) {
+      round
+          .fact(key + "/ahead", Long.toString(row.getRecord().getSinceMs()))
+          .setEvent(
+              warning(
+                  "mirror-ahead",
+                  name,
+                  mirror + " may be ahead of its source, so " + row.getCause()));
+    }
     String difference = row.getRecord().getCheck().getDifference();
     if (!difference.isEmpty()) {
       round

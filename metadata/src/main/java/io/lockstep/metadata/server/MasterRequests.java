@@ -93,6 +93,9 @@ final class MasterRequests {
 
   /** The feature level below which the request must not reach the log (P19). */
   static int neededLevel(Request request) {
+    if (request.getAdvanceMirror().getLostBase() != 0) {
+      return FeatureLevel.SEVENTH;
+    }
     if (request.hasSetQuota()
         || request.hasChangeMirror()
         || request.getOpenSession().getKind() != SessionKind.PLAIN_SESSION

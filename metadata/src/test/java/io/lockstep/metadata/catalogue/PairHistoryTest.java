@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
@@ -21,7 +22,28 @@ class PairHistoryTest {
   private void commit(long atMs) {
     Pair.Builder pair = Pair.newBuilder().setTakenMs(1).setCommittedMs(atMs);
     history.add(SnapshotRecord.newBuilder().setSnapshot(atMs).setPair(pair).build());
-    history.removeAll(PairHistory.surplus(history));
+    history.replaceAll(each -> changed(each, it -> PairHistory.onCommit(it, atMs)));
+    history.removeAll(PairHistory.surplus(history, atMs));
+  }
+
+  private static SnapshotRecord changed(SnapshotRecord pair, Consumer<SnapshotRecord.Builder> how) {
+    SnapshotRecord.Builder next = pair.toBuilder();
+    how.accept(next);
+    return next.build();
+  }
+
+  @Test
+  void lostPairStaysForThirtyDaysHoweverLongThePauseWas() {
+    long lostMs = DAY_MS + MINUTE_MS;
+    commit(DAY_MS);
+    commit(lostMs);
+    history.set(1, changed(history.get(1), PairHistory::onLost));
+    for (long atMs = 100 * DAY_MS; atMs < 130 * DAY_MS; atMs += 60 * MINUTE_MS) {
+      commit(atMs);
+    }
+    assertThat(times()).contains(lostMs);
+    commit(130 * DAY_MS);
+    assertThat(times()).doesNotContain(lostMs);
   }
 
   private List<Long> times() {

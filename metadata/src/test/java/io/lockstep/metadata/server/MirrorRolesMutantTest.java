@@ -107,6 +107,13 @@ class MirrorRolesMutantTest {
   }
 
   @Test
+  void prunedCopyOfALostOriginalIsCaught() {
+    Patch.of(CATALOGUE + "PairHistory", "each.getSparedUntilMs() <= nowMs", "true")
+        .assertCaughtBy(() ->
+            new MirrorRolesTest().lostBasePausesTheMirrorWhichKeepsItForThirtyDaysOfFollowing());
+  }
+
+  @Test
   void readerOfTheLiveTreeIsCaught() {
     Patch.of(SERVER + "MirrorGate", "request.getSnapshot() != 0 &&", "")
         .assertCaughtBy(() -> new MirrorRolesTest().mirrorsCertificateOnlyReadsSnapshots());

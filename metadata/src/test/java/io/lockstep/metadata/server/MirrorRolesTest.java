@@ -33,6 +33,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SnapshotRecord;
+import io.lockstep.wire.message.SnapshotRow;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
 import java.time.Duration;
@@ -356,6 +357,34 @@ class MirrorRolesTest extends MirrorRig {
       assertThat(stored(volume)).singleElement().matches(each -> each.getPair().getId() == 0);
     }
     expect(READ_ONLY, "", open(SERVER, "copy", open -> open.setKind(SessionKind.MIRROR_WRITER)));
+  }
+
+  @Test
+  void lostBasePausesTheMirrorWhichKeepsItForThirtyDaysOfFollowing() {
+    long writer = following();
+    round(writer, target(1));
+    round(writer, target(2));
+    String lost = snapshots("copy").getLast().getName();
+    expect(CONFLICT, "another base", advance(writer, advance -> advance.setLostBase(1)));
+    expect(SESSION_ENDED, "", advance(writer, advance -> advance.setLostBase(2)));
+    assertThat(row("copy", "").getCause())
+        .contains("paused", lost, "metadata restore", "promote copy --force", "follow copy");
+    pass(10);
+    assertThat(events()).containsOnlyOnce("mirror-ahead");
+
+    jump(Duration.ofDays(100));
+    ok(follow("copy"));
+    writer = writer("copy");
+    assertThat(row("copy", "").getBasePair()).isZero();
+    for (long id = 3; id <= 15; id++) {
+      round(writer, target(id));
+    }
+    jump(Duration.ofDays(29));
+    round(writer, target(16));
+    assertThat(snapshots("copy")).map(SnapshotRow::getName).contains(lost);
+    jump(Duration.ofDays(1));
+    round(writer, target(17));
+    assertThat(snapshots("copy")).map(SnapshotRow::getName).doesNotContain(lost);
   }
 
   // ---- the source

@@ -37,8 +37,12 @@ public final class Cluster implements AutoCloseable {
 
   private static final long SECOND_NS = 1_000_000_000L;
 
-  private final VirtualTime time = new VirtualTime();
-  private final Fibers fibers = new Fibers();
+  private final VirtualTime time;
+  private final Fibers fibers;
+
+  /** What the names of its hosts begin with. */
+  private final String prefix;
+
   private final Chance chance;
   private final SimNetwork network;
   private final MasterNodes masters;
@@ -57,7 +61,23 @@ public final class Cluster implements AutoCloseable {
   }
 
   public Cluster(long seed, int masterCount, int storageCount, int mountCount, Variants variants) {
-    this.chance = new Chance(seed);
+    this(
+        new World(new VirtualTime(), new Fibers(), new Chance(seed), ""),
+        masterCount,
+        storageCount,
+        mountCount,
+        variants);
+  }
+
+  /** What a cluster gets from outside. */
+  private record World(VirtualTime time, Fibers fibers, Chance chance, String prefix) {}
+
+  private Cluster(
+      World world, int masterCount, int storageCount, int mountCount, Variants variants) {
+    this.time = world.time;
+    this.fibers = world.fibers;
+    this.chance = world.chance;
+    this.prefix = world.prefix;
     this.variants = variants;
     this.network = new SimNetwork(time, chance.stream("network"), variants.lines);
     this.masters = new MasterNodes(masterCount, this::newHost, network, chance, variants);
@@ -82,7 +102,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   private SimHost newHost(String name) {
-    return new SimHost(time, name, chance.of(name).stream("host"));
+    return new SimHost(time, prefix + name, chance.of(name).stream("host"));
   }
 
   public VirtualTime time() {
@@ -132,9 +152,25 @@ public final class Cluster implements AutoCloseable {
     return new MountNode(newHost(name), network, fibers, chance.stream(name), variants, masters);
   }
 
-  /** Internal. A mirror's service, which is not running yet. */
+  /** A mirror's service, which is not running yet. */
   public MirrorNode newMirrorService(String name) {
-    return new MirrorNode(newHost(name), network, fibers, chance.stream(name), variants, masters);
+    return new MirrorNode(newHost(name), fibers, chance.stream(name), variants);
+  }
+
+  /**
+   * Starts a second cluster on the same clock, with one master and a network of its own. It has the
+   * times and sizes of this one, but none of its checkers, and ends with it.
+   */
+  public Cluster startSecondSite(int storageCount, int level) {
+    Variants its =
+        Variants.production()
+            .with(variants.timing)
+            .withSegments(segmentBytes())
+            .withFirstLevel(level);
+    Cluster site =
+        new Cluster(new World(time, fibers, chance.of("far"), "far-"), 1, storageCount, 0, its);
+    site.start();
+    return site;
   }
 
   /** The size of tiny segments; 0 = files stay in one piece. */

@@ -25,26 +25,16 @@ public final class MirrorNode {
   private static final long PAUSE_NS = 500_000_000;
 
   private final SimHost host;
-  private final SimNetwork network;
   private final Fibers fibers;
   private final Random random;
   private final Variants variants;
-  private final MasterNodes masters;
   private final List<String> failures = new ArrayList<>();
 
-  MirrorNode(
-      SimHost host,
-      SimNetwork network,
-      Fibers fibers,
-      Random random,
-      Variants variants,
-      MasterNodes masters) {
+  MirrorNode(SimHost host, Fibers fibers, Random random, Variants variants) {
     this.host = host;
-    this.network = network;
     this.fibers = fibers;
     this.random = random;
     this.variants = variants;
-    this.masters = masters;
     host.crash();
   }
 
@@ -57,7 +47,10 @@ public final class MirrorNode {
     return failures;
   }
 
-  public void start(String volume, String source, long checkpointNs) {
+  /** A volume, and the cluster that has it. */
+  public record Site(Cluster cluster, String volume) {}
+
+  public void start(Site mirror, Site source, long checkpointNs) {
     host.restart();
     host.onCrash(() -> {
       fibers.kill(host);
@@ -65,8 +58,8 @@ public final class MirrorNode {
     });
     MirrorWorker.Options options =
         new MirrorWorker.Options(
-            volume,
-            source,
+            mirror.volume,
+            source.volume,
             host.name(),
             host.life(),
             variants.timing.mounts(),
@@ -74,15 +67,20 @@ public final class MirrorNode {
             random,
             checkpointNs,
             new ServiceBudget());
-    fibers.start(host, "mirror", () -> serve(options));
+    fibers.start(host, "mirror", () -> serve(mirror, source, options));
   }
 
-  private void serve(MirrorWorker.Options options) {
+  private void serve(Site mirror, Site source, MirrorWorker.Options options) {
     Threads threads =
         Threads.of(host, fibers::await, (name, loop) -> fibers.start(host, name, loop));
     while (true) {
       try {
-        new MirrorWorker(connect(threads), connect(threads), threads, options).run();
+        new MirrorWorker(
+                connect(source.cluster, threads),
+                connect(mirror.cluster, threads),
+                threads,
+                options)
+            .run();
       } catch (Outcome e) {
         if (e.code() != ErrorCode.RESOURCE_BUSY) {
           failures.add(e.code() + " " + e.getMessage());
@@ -93,7 +91,7 @@ public final class MirrorNode {
     }
   }
 
-  private MasterSession connect(Threads threads) {
+  private MasterSession connect(Cluster cluster, Threads threads) {
     MasterSession[] session = {null};
     SimNetwork.Who who =
         new SimNetwork.Who(
@@ -103,9 +101,10 @@ public final class MirrorNode {
             null,
             0,
             (from, push) -> session[0].onPush(push));
-    SimLanes peers = new SimLanes(network.peers(who));
+    SimLanes peers = new SimLanes(cluster.network().peers(who));
     session[0] =
-        new MasterSession(masters.addresses(), peers, host.newAgent("mirror"), threads, random);
+        new MasterSession(
+            cluster.masters().addresses(), peers, host.newAgent("mirror"), threads, random);
     return session[0];
   }
 }

@@ -6,6 +6,7 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.simulation.cluster.Cluster;
+import io.lockstep.simulation.cluster.MasterNodes;
 import io.lockstep.simulation.cluster.MirrorNode;
 import io.lockstep.simulation.cluster.MountNode;
 import io.lockstep.simulation.work.Application;
@@ -30,12 +31,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
  * Plays the operator of a source and its mirror, and judges each pair against what a mount shows of
- * the source (P51). Confined to the thread of the simulation.
+ * the source (P51). The two volumes are in one cluster, so that its faults hit both, or in two, so
+ * that one can go back in time alone. Confined to the thread of the simulation.
  */
 public final class TwoSites {
   /** Work of a program on a mount. */
@@ -50,14 +53,24 @@ public final class TwoSites {
   /** Only orders cause rounds. */
   private static final long EVERY_SECONDS = TimeUnit.DAYS.toSeconds(300);
 
+  /** Has the first source. All waits go by its clock, which is also that of the other one. */
   private final Cluster cluster;
+
   private final Random random;
-  private final MountNode mount;
+
+  /** By the name of the volume. */
+  private final Map<String, Cluster> clusters;
+
+  private final Map<Cluster, MountNode> mounts = new HashMap<>();
   private final List<MirrorNode> services = new ArrayList<>();
 
   /** By the id of the pair. */
   private final Map<Long, WholeImage> images = new HashMap<>();
 
+  /** The copies whose originals the source has lost, by name. */
+  private final Map<String, WholeImage> spared = new TreeMap<>();
+
+  private MountNode mount;
   private String source = "site-a";
   private String mirror = "site-b";
   private long checkpointNs = 10 * SECOND_NS;
@@ -67,10 +80,16 @@ public final class TwoSites {
 
   /** Makes both volumes in a cluster that has started. */
   public TwoSites(Cluster cluster, Random random, int replicas, long segmentBytes) {
+    this(cluster, cluster, random, replicas, segmentBytes);
+  }
+
+  /** The same with the mirror's volume in a second cluster. */
+  public TwoSites(Cluster cluster, Cluster second, Random random, int replicas, long segmentBytes) {
     this.cluster = cluster;
     this.random = random;
-    this.mount = cluster.newMount("user");
+    this.clusters = Map.of(source, cluster, mirror, second);
     for (String name : List.of(source, mirror)) {
+      mounts.computeIfAbsent(at(name), each -> each.newMount("user"));
       CreateVolume.Builder create =
           CreateVolume.newBuilder().setName(name).setReplicas(replicas).setRequestId(newId());
       create.getOptionsBuilder().setAcl(true);
@@ -80,7 +99,7 @@ public final class TwoSites {
             .getOptionsBuilder()
             .setSegmentBytes(name.equals(source) ? segmentBytes : 2 * segmentBytes);
       }
-      command(Request.newBuilder().setCreateVolume(create));
+      command(name, Request.newBuilder().setCreateVolume(create));
     }
     services.add(cluster.newMirrorService("mirror1"));
     services.add(cluster.newMirrorService("mirror2"));
@@ -103,9 +122,18 @@ public final class TwoSites {
     return mirror;
   }
 
+  /** The cluster that has this volume. */
+  public Cluster at(String volume) {
+    return clusters.get(volume);
+  }
+
   /** The first one is started with the mirror. The second one stands by if a test starts it. */
   public MirrorNode service(int index) {
     return services.get(index);
+  }
+
+  void stopServices() {
+    services.forEach(service -> service.host().crash());
   }
 
   /** For the services that start from now on. */
@@ -115,7 +143,10 @@ public final class TwoSites {
 
   public void start(MirrorNode service) {
     if (!service.host().isUp()) {
-      service.start(mirror, source, checkpointNs);
+      service.start(
+          new MirrorNode.Site(at(mirror), mirror),
+          new MirrorNode.Site(at(source), source),
+          checkpointNs);
     }
   }
 
@@ -126,20 +157,21 @@ public final class TwoSites {
 
   /** As the log has it, with the positions. */
   public MirrorRow row() {
-    if (rowIndex != cluster.masters().appliedIndex()) {
-      rowIndex = cluster.masters().appliedIndex();
-      row = cluster.masters().read(state -> new MirrorRows(state, 0).withPositions(volume(mirror)));
+    MasterNodes masters = at(mirror).masters();
+    if (rowIndex != masters.appliedIndex()) {
+      rowIndex = masters.appliedIndex();
+      row = masters.read(state -> new MirrorRows(state, 0).withPositions(volume(mirror)));
     }
     return row;
   }
 
   private VolumeRecord volume(String name) {
-    return cluster.masters().catalogue(all -> all.volume(name));
+    return at(name).masters().catalogue(all -> all.volume(name));
   }
 
   public List<SnapshotRecord> snapshots(String name) {
     long id = volume(name).getVolume();
-    return cluster.masters().catalogue(all -> all.snapshots(id)).getSnapshotsList().stream()
+    return at(name).masters().catalogue(all -> all.snapshots(id)).getSnapshotsList().stream()
         .filter(each -> each.getState() == SnapshotRecord.State.READY)
         .toList();
   }
@@ -148,6 +180,7 @@ public final class TwoSites {
 
   /** Mounts a volume, and starts a program. The mount ends with it. */
   public void begin(String volume, Program program) {
+    mount = mounts.get(at(volume));
     mount.start(volume);
     cluster.await("a mount of " + volume, WAIT_SECONDS, mount::isMounted);
     Runnable body =
@@ -179,7 +212,7 @@ public final class TwoSites {
   /** Of the live tree if the snapshot's name is empty. */
   public WholeImage image(String volume, String snapshot) {
     WholeImage[] image = {null};
-    mount.readOnly(true);
+    mounts.get(at(volume)).readOnly(true);
     run(volume, vfs -> image[0] = WholeImage.read(vfs, top(vfs, snapshot)));
     mount.readOnly(false);
     return image[0];
@@ -200,14 +233,19 @@ public final class TwoSites {
     return random.nextLong() | 1;
   }
 
-  /** Repeats a request until it succeeds. */
+  /** Repeats a request to the source's cluster until it succeeds. */
   public void command(Request.Builder request) {
+    command(source, request);
+  }
+
+  void command(String volume, Request.Builder request) {
+    Cluster site = at(volume);
     Reply[] reply = {null};
     for (int tries = 0; tries < TRIES_MAX; tries++) {
-      cluster.await("a leader", WAIT_SECONDS, cluster.masters()::isLeading);
+      cluster.await("a leader", WAIT_SECONDS, site.masters()::isLeading);
       reply[0] = null;
-      cluster.ask(
-          cluster.masters().leaderAddress(), request.build(), 30 * SECOND_NS, it -> reply[0] = it);
+      site.ask(
+          site.masters().leaderAddress(), request.build(), 30 * SECOND_NS, it -> reply[0] = it);
       cluster.await("an answer", WAIT_SECONDS, () -> reply[0] != null);
       if (Replies.isOk(reply[0])) {
         return;
@@ -218,7 +256,9 @@ public final class TwoSites {
   }
 
   private void change(String volume, ChangeMirror.Builder change) {
-    command(Request.newBuilder().setChangeMirror(change.setVolume(volume).setRequestId(newId())));
+    command(
+        volume,
+        Request.newBuilder().setChangeMirror(change.setVolume(volume).setRequestId(newId())));
   }
 
   private void awaitState(MirrorRecord.State wanted) {
@@ -297,7 +337,7 @@ public final class TwoSites {
         600,
         () ->
             !Reverting.isUnderWay(
-                cluster.masters().catalogue(all -> all.snapshots(id)).getRevert()));
+                at(source).masters().catalogue(all -> all.snapshots(id)).getRevert()));
   }
 
   public void snapshotSource(String name) {
@@ -305,9 +345,8 @@ public final class TwoSites {
     command(Request.newBuilder().setCreateSnapshot(create.setRequestId(newId())));
   }
 
-  /** Deletes the source's snapshots that belong to the mirror. */
+  /** Deletes the source's snapshots that belong to the mirror, which then follows again. */
   public void losePairs() {
-    mayResync = true;
     for (SnapshotRecord each : snapshots(source)) {
       if (each.hasPair()) {
         DeleteSnapshot.Builder delete =
@@ -315,6 +354,24 @@ public final class TwoSites {
         command(Request.newBuilder().setDeleteSnapshot(delete.setName(each.getName())));
       }
     }
+    awaitPause();
+    follow(0);
+  }
+
+  /**
+   * The source has lost the base. Requires that the mirror pauses by itself, before it copies
+   * anything from that source. Returns its newest copy.
+   */
+  WholeImage awaitPause() {
+    start(service(0));
+    cluster.await(
+        "a pause of the mirror, whose source has gone back in time (P51)",
+        WAIT_SECONDS,
+        () -> row().getRecord().getState() == MirrorRecord.State.PAUSED);
+    mayResync = true;
+    String name = row().getNewest().getName();
+    spared.put(name, image(mirror, name));
+    return spared.get(name);
   }
 
   /** Opens the mirror for writers, and ends the services. */
@@ -327,11 +384,13 @@ public final class TwoSites {
     ChangeMirror.Promote.Builder promote = ChangeMirror.Promote.newBuilder().setForce(force);
     change(mirror, ChangeMirror.newBuilder().setPromote(promote));
     awaitState(MirrorRecord.State.WRITABLE);
-    services.forEach(service -> service.host().crash());
+    stopServices();
   }
 
   /** After {@link #promote}: the former source follows the former mirror. */
   public void turnAround() {
+    judgeSpared();
+    spared.clear();
     String former = source;
     source = mirror;
     mirror = former;
@@ -369,8 +428,19 @@ public final class TwoSites {
     return model;
   }
 
+  private void judgeSpared() {
+    spared.forEach((name, model) -> {
+      Check.that(
+          snapshots(mirror).stream().anyMatch(each -> each.getName().equals(name)),
+          "P51 the copy %s is gone, though the source has lost its original",
+          name);
+      image(mirror, name).requireSameAs(model, "the copy " + name + " of a lost original");
+    });
+  }
+
   /** Requires that later rounds have left the judged pairs as they were. */
   public void judgeHistory() {
+    judgeSpared();
     for (SnapshotRecord each : snapshots(mirror)) {
       WholeImage model = images.get(each.getPair().getId());
       if (model != null) {

@@ -99,7 +99,7 @@ class MirrorFuzzTest {
       }
       System.out.printf("seed %d: %d crashes%n", seed, killer.count);
       if (crashes == Crashes.NEVER) {
-        // A revert ends the session at the source.
+        // A revert ends the session at the source, and a pause that at the mirror.
         assertThat(stage.sites.service(0).failures())
             .as("seed %d", seed)
             .allMatch(failure -> failure.startsWith("SESSION_ENDED"));

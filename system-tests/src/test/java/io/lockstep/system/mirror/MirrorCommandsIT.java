@@ -74,6 +74,8 @@ class MirrorCommandsIT extends TwoClusters {
       refuses(a, "lockstep snapshot delete $v " + snapshot.asString(), "--force");
       at(a, "lockstep snapshot delete $v --force " + snapshot.asString());
     }
+    refuses(b, "lockstep mirror sync $v", "is paused", "--force", "mirror follow");
+    refuses(b, "lockstep mirror status $v", "metadata restore", "mirror promote", "mirror follow");
     b.types("lockstep umount ~/files");
     refuses(b, "lockstep mirror promote $v --force --at 2001-01-01", "no copy is as old");
     at(b, "lockstep mirror promote $v --force --at " + then + " && lockstep mount $v ~/files");

@@ -129,7 +129,8 @@ final class MirrorFollowCommand implements Callable<Integer> {
       MirroredVolume mirror =
           new MirroredVolume(
               new Mirrors(connection), volume.text(), Terminal.progress(output.err()));
-      MirrorRecord before = mirror.awaitSwitch().getRecord();
+      MirrorRow former = mirror.awaitSwitch();
+      MirrorRecord before = former.getRecord();
       boolean follows = before.getState() == State.FOLLOWING || before.getState() == State.PAUSED;
       MirrorSettings settings = follows ? withOptions(before.getSettings().toBuilder()) : typed;
       if (enrolment != null) {
@@ -142,7 +143,7 @@ final class MirrorFollowCommand implements Callable<Integer> {
             volume.text());
       }
       MirrorRow row = mirror.awaitSwitch();
-      if (row.getRecord().getState() != State.FOLLOWING) {
+      if (row.getRecord().getState() != State.FOLLOWING && !row.getBaseLost()) {
         throw UserError.failed(
             "the mirror %s is paused: %s; mend that, then: lockstep mirror follow %s",
             volume.text(), row.getRecord().getReport().getError(), volume.text());
@@ -154,6 +155,14 @@ final class MirrorFollowCommand implements Callable<Integer> {
             .println(
                 "the former files of %s are in its snapshot %s, which stays until you delete it; to see them: lockstep mount %s@%s DIR"
                     .formatted(volume.text(), saved, volume.text(), saved));
+      }
+      if (former.getBaseLost()) {
+        String copy = former.getNewest().getName();
+        output
+            .err()
+            .println(
+                "the copy %s may have files that the source has lost, and stays for 30 days; to see them: lockstep mount %s@%s DIR"
+                    .formatted(copy, volume.text(), copy));
       }
       startService(address);
       if (Terminal.isStderr() && !row.hasNewest()) {

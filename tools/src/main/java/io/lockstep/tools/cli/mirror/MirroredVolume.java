@@ -2,6 +2,7 @@ package io.lockstep.tools.cli.mirror;
 
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
+import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.views.MirrorViews;
@@ -126,15 +127,20 @@ record MirroredVolume(Mirrors mirrors, String name, Consumer<String> progress) {
   /** Gives a service that has just started some seconds to open its session. */
   MirrorRow awaitService() throws UserError, Outcome {
     long deadlineNs = System.nanoTime() + LINE_NS;
-    return await(row -> !row.getService().isEmpty() || System.nanoTime() - deadlineNs > 0);
+    MirrorRow row =
+        await(each -> !each.getService().isEmpty() || System.nanoTime() - deadlineNs > 0);
+    requireFollowing(row);
+    return row;
   }
 
   private void requireFollowing(MirrorRow row) throws UserError {
     State state = row.getRecord().getState();
     if (state == State.PAUSED) {
       throw UserError.failed(
-          "the mirror %s is paused: %s; next: lockstep mirror follow %s",
-          name, row.getRecord().getReport().getError(), name);
+          "the mirror %s is paused: %s; %s",
+          name,
+          row.getRecord().getReport().getError(),
+          row.getBaseLost() ? MirrorRows.waysOn(name, "") : "next: lockstep mirror follow " + name);
     }
     if (state != State.FOLLOWING) {
       throw noMirror();

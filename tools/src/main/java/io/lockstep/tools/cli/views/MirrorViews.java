@@ -2,6 +2,7 @@ package io.lockstep.tools.cli.views;
 
 import io.lockstep.core.Phrases;
 import io.lockstep.core.Shell;
+import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.metadata.catalogue.Schedules;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.OutputOptions;
@@ -178,7 +179,14 @@ public final class MirrorViews {
   public static List<Finding> findings(List<MirrorRow> rows, String cluster) {
     List<Finding> found = new ArrayList<>();
     for (MirrorRow row : rows) {
-      if (row.getLate()) {
+      if (MirrorRows.awaitsChoice(row)) {
+        found.add(
+            new Finding(
+                about(row),
+                "is paused",
+                row.getRecord().getReport().getError(),
+                MirrorRows.waysOn(row.getVolume(), cluster)));
+      } else if (row.getLate()) {
         found.add(
             new Finding(
                 about(row),
