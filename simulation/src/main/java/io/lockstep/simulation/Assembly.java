@@ -2,9 +2,12 @@ package io.lockstep.simulation;
 
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.drills.DeletedNeighbour;
 import io.lockstep.simulation.drills.DrillStage;
 import io.lockstep.simulation.drills.Drills;
 import io.lockstep.simulation.drills.Drills.Drill;
+import io.lockstep.simulation.drills.LimitedOwners;
+import io.lockstep.simulation.drills.RestoreCompanion;
 import io.lockstep.simulation.faults.ClassChurn;
 import io.lockstep.simulation.faults.DiskChurn;
 import io.lockstep.simulation.faults.DiskRollbacks;
@@ -42,6 +45,8 @@ import io.lockstep.simulation.work.SnapshotWork;
 import io.lockstep.simulation.work.StreamWork;
 import io.lockstep.simulation.work.TreeWork;
 import io.lockstep.simulation.work.WatchedWork;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Supplier;
 
 /**
@@ -160,7 +165,7 @@ final class Assembly {
   /** These begin when the checkers have brought the cluster to rest. */
   private void addDrills() {
     DrillStage stage = new DrillStage(run, faults);
-    Drills drills = new Drills(run, operator, stage, snapshots);
+    Drills drills = new Drills(run, operator, stage, snapshots, companions());
     addIf(has(Feature.UPGRADE), () -> drills.part(Drill.UPGRADE));
     addIf(has(Feature.ROT), () -> drills.part(Drill.ROT));
     addIf(has(Feature.CLONES), () -> drills.part(Drill.CLONE));
@@ -174,7 +179,7 @@ final class Assembly {
         () -> drills.part(mayRestore ? Drill.UNDELETE_AND_RESTORE : Drill.UNDELETE));
     addIf(has(Feature.RESTORE), () -> drills.part(Drill.RESTORE));
     addIf(has(Feature.ROT), () -> drills.part(Drill.REDUCE));
-    addIf(has(Workload.MIRRORS), () -> new MirrorDrill(run, faults));
+    addIf(has(Workload.MIRRORS), () -> new MirrorDrill(run, faults, has(Feature.RESTORED_SOURCES)));
     addIf(has(Workload.OLD_LOGS), () -> drills.part(Drill.OLD_LOGS));
     addIf(
         has(Workload.RESTORES),
@@ -182,6 +187,17 @@ final class Assembly {
             drills.part(has(Feature.ACCEPTED_LOSSES) ? Drill.LOSSY_RESTORES : Drill.BUSY_RESTORES));
     // This workload also has rounds, but it ends with a drill.
     addIf(has(Workload.LARGE_FILES), () -> new LargeFiles(run, pool, faults, operator, stage));
+  }
+
+  private List<RestoreCompanion> companions() {
+    List<RestoreCompanion> all = new ArrayList<>();
+    if (has(Feature.RESTORED_QUOTAS)) {
+      all.add(new LimitedOwners(run.cluster(), run.chance().stream("limited owners")));
+    }
+    if (has(Feature.RESTORED_DELETIONS)) {
+      all.add(new DeletedNeighbour(run.cluster(), run.chance().stream("deleted neighbour")));
+    }
+    return all;
   }
 
   private boolean changesReplicas() {

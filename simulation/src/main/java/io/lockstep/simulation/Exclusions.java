@@ -20,6 +20,9 @@ import static io.lockstep.simulation.Feature.OTHER_TIMERS;
 import static io.lockstep.simulation.Feature.QUOTAS;
 import static io.lockstep.simulation.Feature.REPLICA_COUNTS;
 import static io.lockstep.simulation.Feature.RESTORE;
+import static io.lockstep.simulation.Feature.RESTORED_DELETIONS;
+import static io.lockstep.simulation.Feature.RESTORED_QUOTAS;
+import static io.lockstep.simulation.Feature.RESTORED_SOURCES;
 import static io.lockstep.simulation.Feature.REVERT;
 import static io.lockstep.simulation.Feature.ROT;
 import static io.lockstep.simulation.Feature.SCRUBS;
@@ -104,6 +107,11 @@ final class Exclusions {
               "only these workloads judge what the kernel keeps"),
           new Row(
               allBut(RESTORES), Set.of(ACCEPTED_LOSSES), "no other restore meets absent daemons"),
+          new Row(
+              allBut(RESTORES),
+              Set.of(RESTORED_QUOTAS, RESTORED_DELETIONS),
+              "elsewhere, QUOTAS and UNDELETE meet a restore in a drill"),
+          new Row(allBut(MIRRORS), Set.of(RESTORED_SOURCES), "no other workload has a mirror"),
           new Row(allBut(LARGE_FILES), Set.of(THIRD_LEVEL), "UPGRADE has the earlier levels"),
           new Row(
               allBut(BURSTS, SHARED_FILES, IMAGES, AGED_FILE),

@@ -58,6 +58,12 @@ enum Feature {
   RELAYS(4),
   /** After a restore, the operator gives up the sets that are away. They return later (P31). */
   ACCEPTED_LOSSES(2, SEGMENTS),
+  /** Users, groups and a directory have limits and sparse files while backups are restored. */
+  RESTORED_QUOTAS(3),
+  /** A second volume is deleted and undeleted while backups are restored (P48). */
+  RESTORED_DELETIONS(3),
+  /** A mirror has a cluster of its own, and the metadata of its source is restored (P51). */
+  RESTORED_SOURCES(2),
 
   /** The mount option {@code names=sync}. */
   NAMES_SYNC(2),

@@ -63,6 +63,29 @@ class RestoreHuntTest {
     Seeds.with(Feature.RESTORE, Feature.SNAPSHOTS).assertPass(1);
   }
 
+  /** In the gate, {@code RestoredBlocksTest} catches this. */
+  @Tag("soak")
+  @Test
+  void seedsWithQuotasFindSizesWithoutBlocks() {
+    Seeds.with(Feature.RESTORED_QUOTAS)
+        .atMost(12)
+        .showing("a recount finds")
+        .assertFind(
+            Patch.of(
+                "io.lockstep.metadata.server.sets.RestoredObjects", "blocks.add(object);", ""));
+  }
+
+  @Tag("soak")
+  @Test
+  void seedsWithDeletedVolumesFindThatNoneIsHeld() {
+    Seeds.with(Feature.RESTORED_DELETIONS)
+        .atMost(12)
+        .showing("a restored master may end")
+        .assertFind(
+            Patch.of(
+                "io.lockstep.metadata.catalogue.Deletions", "setHeld(true)", "setHeld(false)"));
+  }
+
   /** In the gate, scripted tests catch these. */
   @Tag("soak")
   @ParameterizedTest

@@ -96,7 +96,7 @@ class MirrorRolesMutantTest {
 
   @Test
   void oldDemotionThatCountsIsCaught() {
-    Patch.of(CATALOGUE + "MirrorSwitches", ".clearDemoted()", "")
+    Patch.of(CATALOGUE + "MirrorSwitches", "toBuilder().clearDemoted()", "toBuilder()")
         .assertCaughtBy(() -> new MirrorRolesTest().wayBackDoesNotTakeAnOldDemotionForANewOne());
   }
 

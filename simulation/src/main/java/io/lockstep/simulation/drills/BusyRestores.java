@@ -32,10 +32,13 @@ final class BusyRestores {
   private final MasterNodes masters;
   private final Random random;
   private final boolean acceptsLosses;
+  private final List<RestoreCompanion> companions;
   private final List<Runnable> backups = new ArrayList<>();
   private final Set<Long> sets = new TreeSet<>();
 
-  BusyRestores(Cluster cluster, Random random, boolean acceptsLosses) {
+  BusyRestores(
+      Cluster cluster, Random random, boolean acceptsLosses, List<RestoreCompanion> companions) {
+    this.companions = companions;
     this.cluster = cluster;
     this.masters = cluster.masters();
     this.random = random;
@@ -45,11 +48,13 @@ final class BusyRestores {
   void run(DrillStage stage) {
     int replicas = masters.volume().getReplicas();
     RestoreWork work = new RestoreWork(cluster, random);
+    companions.forEach(RestoreCompanion::prepare);
     // Otherwise a stopped daemon starts again within seconds.
     cluster.storages().forEach(node -> node.onStop(() -> {}));
     mount();
     backUp();
     work.start();
+    companions.forEach(RestoreCompanion::start);
     for (int left = random.nextInt(1, 5); left > 0; left--) {
       disturb();
       restore();
@@ -65,8 +70,11 @@ final class BusyRestores {
         "all sets to be found",
         END_SECONDS,
         () -> masters.isLeading() && masters.volume().getSetsList().containsAll(sets));
+    companions.forEach(RestoreCompanion::stop);
     stage.replicate(replicas);
     stage.rest();
+    new AccountRecount(cluster).check();
+    companions.forEach(RestoreCompanion::check);
 
     List<Long> nameless = new ArrayList<>(work.written());
     nameless.removeAll(TreeImage.read(cluster, Cluster.VOLUME).byInode().keySet());
@@ -86,6 +94,7 @@ final class BusyRestores {
   private void disturb() {
     for (int left = random.nextInt(6); left > 0; left--) {
       pass(10);
+      companions.forEach(RestoreCompanion::disturb);
       switch (random.nextInt(6)) {
         case 0, 1 -> backUp();
         case 2 -> restartLeader();
@@ -115,6 +124,7 @@ final class BusyRestores {
     awaitLeader();
     // No daemon may know yet that the newest set was published, but then it is empty.
     masters.configs().stream()
+        .filter(set -> masters.volume().getSetsList().contains(set.set()))
         .filter(set -> set.epoch() > SetOperations.PUBLISHED_EPOCH)
         .forEach(set -> sets.add(set.set()));
     cluster.time().note("world", "all masters are lost");
@@ -130,6 +140,10 @@ final class BusyRestores {
     int chosen = random.nextInt(backups.size());
     cluster.time().note("operator", "restores backup " + chosen);
     backups.get(chosen).run();
+    for (RestoreCompanion companion : companions) {
+      awaitLeader();
+      companion.onRestored();
+    }
   }
 
   /** As the command advises, the operator then goes on with a new backup. */

@@ -1,7 +1,6 @@
 package io.lockstep.simulation.drills;
 
 import io.lockstep.core.Check;
-import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Deletions;
@@ -17,14 +16,12 @@ import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
 import io.lockstep.simulation.work.SnapshotWatch;
 import io.lockstep.simulation.work.TreeImage;
-import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.RaiseLevel;
-import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevertRecord;
 import io.lockstep.wire.message.RevertSnapshot;
@@ -38,8 +35,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
@@ -49,7 +44,6 @@ import java.util.function.LongSupplier;
  */
 public final class Drills {
   private static final int DAMAGES_MAX = 12;
-  private static final int ASKS_MAX = 10;
   private static final int SNAPSHOTS_READ_MAX = 2;
   private static final long END_SECONDS = 240;
 
@@ -93,8 +87,15 @@ public final class Drills {
   private final DrillStage stage;
   private final SnapshotWatch watch;
   private final Run run;
+  private final List<RestoreCompanion> companions;
 
-  public Drills(Run run, Operator operator, DrillStage stage, SnapshotWatch watch) {
+  public Drills(
+      Run run,
+      Operator operator,
+      DrillStage stage,
+      SnapshotWatch watch,
+      List<RestoreCompanion> companions) {
+    this.companions = companions;
     this.run = run;
     this.cluster = run.cluster();
     this.masters = cluster.masters();
@@ -389,6 +390,10 @@ public final class Drills {
     stage.replicate(replicas);
     damaged.ifPresent(this::scrub);
     stage.rest();
+    if (damaged.isEmpty()) {
+      // The restore may have taken the count of a copy that the scrub has replaced since.
+      new AccountRecount(cluster).check();
+    }
     readVolume().requireFilesOf(before, "after a restore");
   }
 
@@ -410,7 +415,7 @@ public final class Drills {
         Request.newBuilder()
             .setChangeVolume(
                 ChangeVolume.newBuilder().setName(Cluster.VOLUME).setMinReplicas(least)));
-    new BusyRestores(cluster, random, acceptsLosses).run(stage);
+    new BusyRestores(cluster, random, acceptsLosses, companions).run(stage);
   }
 
   private VolumeSnapshotsRecord snapshots() {
@@ -451,22 +456,8 @@ public final class Drills {
     return TreeImage.read(cluster, Cluster.VOLUME, ".snapshots", name);
   }
 
-  /** Gives a command that must succeed, because nothing is wrong. */
   private void order(Request.Builder request) {
-    Reply reply = askLeader(request.build());
-    // An election can outlast the faults that began it. The commands, too, ask again then.
-    for (int left = ASKS_MAX; left > 1 && Replies.code(reply) == ErrorCode.NOT_LEADER; left--) {
-      cluster.time().runUntil(cluster.time().nowNs() + TimeUnit.SECONDS.toNanos(1));
-      reply = askLeader(request.build());
-    }
-    Check.that(Replies.isOk(reply), "%s has failed: %s", request.getBodyCase(), reply.getMessage());
-  }
-
-  private Reply askLeader(Request request) {
-    CompletableFuture<Reply> answer = new CompletableFuture<>();
-    cluster.ask(masters.leaderAddress(), request, TimeUnit.MINUTES.toNanos(1), answer::complete);
-    cluster.await("an answer", END_SECONDS, answer::isDone);
-    return answer.join();
+    Orders.give(cluster, request);
   }
 
   private <T> T pick(List<T> all) {

@@ -252,7 +252,8 @@ public final class Convergence {
     }
   }
 
-  private List<ListSetInodesReply.Row> files(SetConfig config) {
+  /** The files and segments that the master has in a set. */
+  public List<ListSetInodesReply.Row> files(SetConfig config) {
     List<ListSetInodesReply.Row> files = new ArrayList<>();
     ListSetInodes.Builder list =
         ListSetInodes.newBuilder().setSet(config.set()).setEntriesMax(PAGE);

@@ -236,7 +236,7 @@ public final class InvariantWatch implements Part {
     if (change != null) {
       sizes.onChange(change);
       copies.onChangeArrived(copy(host, change.getSet(), change.getInode()));
-    } else if (request.hasCreateSnapshot() || request.hasChangeMirror()) {
+    } else if (request.hasCreateSnapshot() || request.hasChangeMirror() || request.hasAskSource()) {
       copies.stop();
     } else if (request.hasSettleObject() && request.getSettleObject().getFromInode() == 0) {
       cluster.onSettling(request.getSettleObject().getInode());

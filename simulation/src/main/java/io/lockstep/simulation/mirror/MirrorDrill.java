@@ -1,5 +1,6 @@
 package io.lockstep.simulation.mirror;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MirrorNode;
 import io.lockstep.simulation.cluster.MountNode;
@@ -14,7 +15,8 @@ import java.util.Random;
 /**
  * Lets one volume follow another through storms, while the source changes. Two services compete for
  * the volume, and are killed and paused. Between the storms come reverts, lost bases, resyncs and
- * switches. Confined to the thread of the simulation.
+ * switches. In some seeds, the sites are two clusters, and the source's metadata is restored.
+ * Confined to the thread of the simulation.
  */
 public final class MirrorDrill implements Part {
   private static final long SECOND_NS = 1_000_000_000L;
@@ -23,11 +25,13 @@ public final class MirrorDrill implements Part {
   private final Run run;
   private final FaultRounds faults;
   private final Random random;
+  private final boolean restoresSource;
   private TwoSites sites;
   private boolean stormy;
   private int blows;
 
-  public MirrorDrill(Run run, FaultRounds faults) {
+  public MirrorDrill(Run run, FaultRounds faults, boolean restoresSource) {
+    this.restoresSource = restoresSource;
     this.run = run;
     this.faults = faults;
     this.random = run.chance().stream("mirror");
@@ -39,21 +43,42 @@ public final class MirrorDrill implements Part {
     // The checkers have unmounted, but the storms aim at mounts, too.
     cluster.mounts().forEach(MountNode::start);
     run.awaitHealthy();
-    sites =
-        new TwoSites(cluster, random, run.replicas(), cluster.segmentBytes() == 0 ? 0 : 256 << 10);
+    Cluster second =
+        restoresSource ? cluster.startSecondSite(run.replicas(), FeatureLevel.HIGHEST) : cluster;
+    long segmentBytes = cluster.segmentBytes() == 0 ? 0 : 256 << 10;
+    sites = new TwoSites(cluster, second, random, run.replicas(), segmentBytes);
     sites.checkpointNs(
         run.chance().pick("checkpoints", List.of(0L, SECOND_NS / 20, 10 * SECOND_NS)));
     sites.run(sites.source(), sites.churn(40));
     sites.follow(run.chance().pick("rate", List.of(0L, 100_000L)));
-    for (int i = 0; i < STORMS; i++) {
-      storm();
-      sites.catchUp();
-      between(i);
-      sites.run(sites.source(), sites.churn(random.nextInt(40)));
+    if (restoresSource) {
+      playRestores();
+    } else {
+      for (int i = 0; i < STORMS; i++) {
+        storm();
+        sites.catchUp();
+        between(i);
+      }
     }
     sites.catchUp();
     sites.complete(MirrorOrder.Kind.CHECK);
     sites.judgeHistory();
+  }
+
+  /** The storms hit only the first cluster, which may be the mirror by then. */
+  private void playRestores() {
+    SourceRestores restores =
+        new SourceRestores(sites, run.chance().stream("restores of a source"));
+    for (int i = 0; i < STORMS / 2; i++) {
+      restores.backUp();
+      storm();
+      restores.backUp();
+      sites.catchUp();
+      restores.play();
+      run.awaitHealthy();
+      between(i);
+    }
+    restores.prune();
   }
 
   private void storm() {
@@ -122,6 +147,7 @@ public final class MirrorDrill implements Part {
       }
       default -> {}
     }
+    sites.run(sites.source(), sites.churn(random.nextInt(40)));
   }
 
   @Override
