@@ -116,6 +116,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   /** As the last renewal has told it. */
   private volatile long tenure;
 
+  private volatile List<String> moved = List.of();
   private volatile OpenSession request;
   private volatile MasterClient current;
   private volatile boolean closed;
@@ -170,6 +171,12 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     return Stream.concat(
             current.masters().stream().filter(each -> !masters.contains(each)), masters.stream())
         .toList();
+  }
+
+  /** Takes the addresses to which the masters have moved, as an operator says. */
+  public void onMastersMoved(List<String> addresses) {
+    moved = List.copyOf(addresses);
+    current.alsoTry(moved);
   }
 
   MasterClient client() {
@@ -368,6 +375,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     user.reportThrough(next);
     OpenSession again = request.toBuilder().setFormerSession(current.session()).build();
     while (!closed) {
+      next.alsoTry(moved);
       try {
         SessionReply opened = next.openSession(again.toBuilder().setTenure(tenure).build(), TRY_NS);
         // The session ages while the open inodes are reported (P13).

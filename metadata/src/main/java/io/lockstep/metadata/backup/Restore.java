@@ -45,7 +45,21 @@ public final class Restore {
         throws IOException;
   }
 
+  /** Chooses the authority of the restored master. */
+  public interface Signer {
+    /**
+     * @param ofBackup without its key, if the backup is an automatic one
+     * @param servers the names of those that the backup lists
+     */
+    Signing choose(AuthorityRecord ofBackup, List<String> servers) throws IOException;
+  }
+
+  /** An authority with its key, and whether it was made for this restore. Immutable. */
+  public record Signing(AuthorityRecord authority, boolean isNew) {}
+
   private final Source source;
+  private Signer signer = (ofBackup, servers) -> new Signing(ofBackup, /* isNew= */ false);
+  private boolean hasNewAuthority;
   private BackupHeader header;
   private long seenIndex;
   private boolean acceptsDamage;
@@ -110,6 +124,16 @@ public final class Restore {
   /** When the backup was taken. */
   public Instant taken() {
     return Instant.ofEpochSecond(0, header.getTakenNs());
+  }
+
+  /** Has {@link #run} ask this, if the cluster has certificates. */
+  public void signWith(Signer chosen) {
+    signer = chosen;
+  }
+
+  /** After {@link #run}: whether all former certificates have become invalid. */
+  public boolean hasNewAuthority() {
+    return hasNewAuthority;
   }
 
   /** Has all numbers begin above this entry of the log, whatever the clock says. */
@@ -210,8 +234,11 @@ public final class Restore {
         batch -> {
           restoring.apply(batch, new Namespace());
           Identities known = new Identities(batch);
-          authority = Optional.ofNullable(known.authority());
-          if (authority.isPresent()) {
+          if (known.authority() != null) {
+            Signing signing = signer.choose(known.authority(), known.servers());
+            Identities.restore(batch, signing.authority(), signing.isNew());
+            authority = Optional.of(signing.authority());
+            hasNewAuthority = signing.isNew();
             revoked.forEach(name -> Restoring.revoke(batch, name, nowNs));
             identities = Optional.of(known.all());
           }

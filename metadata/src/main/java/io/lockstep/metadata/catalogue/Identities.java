@@ -8,6 +8,7 @@ import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.IdentityRecord;
 import io.lockstep.wire.message.RevokeIdentity;
+import io.lockstep.wire.message.RoleMessage;
 import io.lockstep.wire.message.TokenRecord;
 import java.util.ArrayList;
 import java.util.List;
@@ -80,6 +81,30 @@ public final class Identities {
         .setUnknownOk(true)
         .setBelowGeneration(revocation.below() == Revocation.ALL ? 0 : revocation.below())
         .build();
+  }
+
+  /** The names of the machines that may run a master, and were not revoked. */
+  public List<String> servers() {
+    return all().stream()
+        .filter(identity -> identity.getRevokedNs() == 0)
+        .filter(identity ->
+            identity.getGrantsList().stream()
+                .anyMatch(grant -> grant.getRole() == RoleMessage.MASTER))
+        .map(IdentityRecord::getName)
+        .toList();
+  }
+
+  /**
+   * Sets the authority of a restored state.
+   *
+   * @param isNew whether it has signed nothing yet. The servers can then join under their names
+   *     again. Clients can always do that, and keep their rights.
+   */
+  public static void restore(KvTransaction state, AuthorityRecord authority, boolean isNew) {
+    put(state, authority);
+    if (isNew) {
+      new Identities(state).servers().forEach(name -> remove(state, name));
+    }
   }
 
   static void put(KvTransaction state, AuthorityRecord authority) {

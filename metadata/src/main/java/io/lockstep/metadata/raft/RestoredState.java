@@ -6,7 +6,6 @@ import io.lockstep.metadata.store.RocksKvStore;
 import io.lockstep.metadata.store.StoreChecks;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.function.Consumer;
 import org.apache.ratis.server.protocol.TermIndex;
 
 /** Makes the directory {@code state/} of a new master from an older state. Immutable. */
@@ -15,6 +14,11 @@ public final class RestoredState {
   private static final long TERM = 0;
 
   private RestoredState() {}
+
+  /** What a restore changes in the state. If it fails, nothing is written. */
+  public interface Change {
+    void apply(KvStore.Batch batch) throws IOException;
+  }
 
   /**
    * Fails unless the files of a backup are the sound state after this entry. Before version 0.5,
@@ -53,11 +57,10 @@ public final class RestoredState {
    * @param index the last entry that the new master need not execute
    * @param change made before the checkpoint is taken
    */
-  public static void write(Path state, Path store, long index, Consumer<KvStore.Batch> change)
-      throws IOException {
+  public static void write(Path state, Path store, long index, Change change) throws IOException {
     try (RocksKvStore opened = RocksKvStore.open(store)) {
       try (KvStore.Batch batch = opened.begin()) {
-        change.accept(batch);
+        change.apply(batch);
         LastEntry.put(batch, TERM, index);
         batch.commit();
       }

@@ -33,6 +33,7 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
+import io.lockstep.wire.message.SigningKey;
 import io.lockstep.wire.message.TokenRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.security.SecureRandom;
@@ -62,6 +63,7 @@ final class Certificates {
           BodyCase.CREATE_TOKEN,
           BodyCase.ENROL,
           BodyCase.RENEW_CERTIFICATE,
+          BodyCase.GET_SIGNING_KEY,
           BodyCase.LIST_IDENTITIES,
           BodyCase.DESCRIBE_CLIENT);
 
@@ -120,6 +122,7 @@ final class Certificates {
       case ENROL -> enrol(request.getEnrol(), responder);
       case RENEW_CERTIFICATE ->
           renew(request.getRenewCertificate().getRequest().toByteArray(), responder);
+      case GET_SIGNING_KEY -> responder.reply(signingKey(responder.peer().holder()));
       case LIST_IDENTITIES ->
           responder.reply(read(state -> new IdentityListing(state).all(ports.wallTimeNs())));
       case DESCRIBE_CLIENT ->
@@ -142,6 +145,21 @@ final class Certificates {
   private AuthorityRecord authority() throws Outcome {
     AuthorityRecord none = AuthorityRecord.getDefaultInstance();
     return read(state -> Objects.requireNonNullElse(new Identities(state).authority(), none));
+  }
+
+  /** A machine that may run a master could read the key from the log anyway. */
+  private Reply signingKey(Holder holder) throws Outcome {
+    if (!holder.may(Role.MASTER)) {
+      throw new Outcome(ErrorCode.NOT_PERMITTED, "only a server may have the signing key");
+    }
+    Replies.orThrow(read(state -> identities.checkName(state, holder.name())));
+    AuthorityRecord authority = authority();
+    if (authority.getKey().isEmpty()) {
+      throw new Outcome(ErrorCode.NOT_FOUND, "this cluster has no signing key");
+    }
+    return Reply.newBuilder()
+        .setSigningKey(SigningKey.newBuilder().setCluster(name.cluster()).setAuthority(authority))
+        .build();
   }
 
   // ---- tokens
@@ -220,8 +238,7 @@ final class Certificates {
                         .setSecret(ByteString.copyFrom(secret))
                         .setName(record.getName())
                         .setMirrorOf(mirrorOf)
-                        .setCluster(
-                            record.getName().isEmpty() || !mirrorOf.isEmpty() ? name.cluster() : 0)
+                        .setCluster(name.cluster())
                         .setProvisioner(Ownership.provisions(record.getGrantsList()))))
         .build();
   }

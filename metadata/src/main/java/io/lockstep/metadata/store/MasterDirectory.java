@@ -142,6 +142,7 @@ public final class MasterDirectory implements AutoCloseable {
   /** The same for a state of this feature level. */
   public static long make(Path path, long cluster, String master, int level, Content state)
       throws IOException {
+    boolean isNew = Files.notExists(path);
     Files.createDirectories(path, PRIVATE);
     try (DirectoryLock held = lock(path)) {
       Path partial = path.resolve("restoring");
@@ -151,7 +152,8 @@ public final class MasterDirectory implements AutoCloseable {
       try {
         state.write(partial);
       } catch (IOException e) {
-        DurableFiles.deleteTree(partial);
+        // Even an empty directory makes its machine start a master.
+        DurableFiles.deleteTree(isNew ? path : partial);
         throw e;
       }
       DurableFiles.move(partial, path.resolve("state"));

@@ -131,7 +131,7 @@ class RestoreTest {
         .isInstanceOf(IOException.class)
         .hasMessageContaining(reason)
         .hasMessageNotContaining("\n");
-    assertThat(MasterDirectory.clusterOf(data)).as("nothing is left of it").isZero();
+    assertThat(data).as("nothing is left of it").doesNotExist();
   }
 
   @Test

@@ -25,6 +25,7 @@ import io.lockstep.wire.message.DescribeClient;
 import io.lockstep.wire.message.DescribeClientReply;
 import io.lockstep.wire.message.Enrol;
 import io.lockstep.wire.message.GetAttributes;
+import io.lockstep.wire.message.GetSigningKey;
 import io.lockstep.wire.message.GetVolume;
 import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.IdentityRow;
@@ -40,6 +41,7 @@ import io.lockstep.wire.message.RevokeIdentity;
 import io.lockstep.wire.message.RoleMessage;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetLock;
+import io.lockstep.wire.message.SigningKey;
 import io.lockstep.wire.message.VolumeOptions;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -47,6 +49,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -105,6 +108,25 @@ class CertificatesTest {
     JoinToken first = master.ok(request).getCreateToken().getToken();
     assertThat(master.ok(request).getCreateToken().getToken()).isEqualTo(first);
     assertThat(master.ok(enrol(first, "", KeyRequest.create())).hasCertificate()).isTrue();
+  }
+
+  @Test
+  void onlyAServerGetsTheSigningKey() {
+    Request ask = Request.newBuilder().setGetSigningKey(GetSigningKey.getDefaultInstance()).build();
+    Function<Holder, Reply> asks =
+        holder -> Await.join(MasterRig.send(master.server, ask, peer(holder, Role.STORAGE)));
+    Holder server = new Holder("oak", Grant.ALL);
+
+    SigningKey key = asks.apply(server).getSigningKey();
+    assertThat(key.getAuthority()).isEqualTo(authority.record());
+    assertThat(key.getCluster()).isEqualTo(master.server.cluster());
+    for (Role role : List.of(Role.STORAGE, Role.CLIENT, Role.PROVISIONER)) {
+      assertThat(Replies.code(asks.apply(new Holder("other", List.of(Grant.of(role))))))
+          .isEqualTo(ErrorCode.NOT_PERMITTED);
+    }
+    RevokeIdentity.Builder revoke = RevokeIdentity.newBuilder().setName("oak").setUnknownOk(true);
+    master.ok(Request.newBuilder().setRevokeIdentity(revoke).build());
+    assertThat(Replies.code(asks.apply(server))).isEqualTo(ErrorCode.UNAUTHENTICATED);
   }
 
   private static Request enrol(JoinToken token, String name, KeyRequest key) {

@@ -385,8 +385,9 @@ class DoctorCuresIT extends ClusterCase {
     Path backup = top.resolve("backup");
     operator.types("lockstep metadata backup " + backup);
     Files.move(cluster.directory().data(TestCluster.MASTER), top.resolve("lost-master"));
-    String next = operator.finds("master is dead", "is gone", "metadata restore BACKUP");
-    operator.types(Operator.command(next, "restore").replace("BACKUP", backup.toString()));
+    String next = operator.finds("master is dead", "is gone", "metadata restore /");
+    operator.types(
+        Operator.command(next, "restore").replaceFirst("restore \\S+", "restore " + backup));
     operator.cures("master is dead", "", START);
   }
 

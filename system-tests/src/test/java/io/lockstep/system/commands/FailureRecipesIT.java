@@ -328,7 +328,7 @@ class FailureRecipesIT {
     lose(MASTER);
     operator.types(
         Operator.command(complaint("quickstart"), "metadata restore")
-            .replace("BACKUP", backup.toString()));
+            .replaceFirst("restore \\S+", "restore " + backup));
     follow("quickstart");
   }
 
@@ -379,7 +379,7 @@ class FailureRecipesIT {
     for (String master : directory.masters()) {
       lose(master);
     }
-    operator.finds("master is dead", "is gone", "metadata restore BACKUP");
+    operator.finds("master is dead", "is gone", "metadata restore /");
     follow("metadata restore BACKUP --data DIR", backup, directory.data(MASTER));
     follow("quickstart");
     assertThat(operator.masters()).hasSize(3);

@@ -179,8 +179,6 @@ class MachineRecipesIT {
     } finally {
       terminals.shutdown();
     }
-    follow(1, "umount --force DIR", on(1).home().resolve("demo"));
-    follow(1, "mount VOLUME DIR", "demo", on(1).home().resolve("demo"));
     follow(CLIENT, written, Machines.address(CLIENT), all);
     on(CLIENT)
         .types(
@@ -213,7 +211,7 @@ class MachineRecipesIT {
     for (int machine : THREE) {
       loseMaster(machine);
     }
-    String advice = "metadata restore BACKUP --data " + master(1);
+    String advice = ".backup --data " + master(1);
     assertThat(on(1).tries(RECIPES.line("doctor")).out()).contains("has lost its data", advice);
     assertThat(on(1).tries(RECIPES.line("cluster start")).err()).contains(advice);
 
@@ -223,10 +221,11 @@ class MachineRecipesIT {
     follow(2, "cluster start");
     on(2).finds("has 2 of its 3 masters", "lost", Machines.address(3));
 
-    follow(3, "metadata restore BACKUP --data DIR", backup, master(3));
-    assertThat(on(3).tries(RECIPES.line("cluster start")).err())
+    String again = RECIPES.line("metadata restore BACKUP --data DIR", backup, master(3));
+    assertThat(on(3).tries(again + " && " + RECIPES.line("cluster start")).err())
         .as("a second restore")
-        .contains("would lead beside it");
+        .contains("leads this cluster");
+    on(3).types("mkdir -p " + master(3));
     loseMaster(3);
     follow(3, "cluster start");
     assertThat(on(1).masters().findValuesAsString("master"))

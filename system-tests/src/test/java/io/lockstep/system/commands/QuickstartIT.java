@@ -227,7 +227,8 @@ class QuickstartIT {
             "nothing was started",
             "storage-1 holds data of cluster",
             master + " has no data",
-            "metadata restore BACKUP --data " + master);
+            "lockstep metadata restore ",
+            " --data " + master);
     assertThat(running()).isEmpty();
     assertThat(master).doesNotExist();
   }

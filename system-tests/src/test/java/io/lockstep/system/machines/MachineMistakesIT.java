@@ -155,7 +155,7 @@ class MachineMistakesIT {
       ash.types("rm -r ~/.lockstep");
       oak.types("rm -r ~/.lockstep");
 
-      assertThat(ash.tries(INIT + " --disk ~/a").err()).contains("cluster init --restore BACKUP");
+      assertThat(ash.tries(INIT + " --disk ~/a").err()).contains("cluster init --restore ");
       String restore = " --disk ~/a --restore ~/names";
       assertThat(ash.tries(INIT.replace("ash", "laptop") + restore).err())
           .contains("is that of a client");

@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
+import io.lockstep.storage.store.BackupFile;
 import io.lockstep.system.rig.Machines;
 import io.lockstep.system.rig.Operator;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -226,6 +228,32 @@ class MirrorFaultsIT extends TwoClusters {
         set -e; cd; lockstep umount files; lockstep cluster stop; rm -r .lockstep/machine/master
         lockstep metadata restore meta --data .lockstep/machine/master; lockstep cluster start
         """);
+  }
+
+  @Test
+  void mirrorAsksForANewKeyAfterAnAutomaticBackup() throws Exception {
+    follow("");
+    long second = Instant.now().getEpochSecond();
+    Await.until("the next second", () -> Instant.now().getEpochSecond() > second);
+    at(b, "lockstep volume create other-$v --replicas 1");
+    Await.untilAsserted(() ->
+        assertThat(BackupFile.list(b.home().resolve("disk/lockstep")))
+            .anyMatch(backup -> backup.taken().getEpochSecond() > second));
+    b.types("lockstep cluster stop && rm -r ~/.lockstep/machine/master");
+    b.types(Operator.command(b.finds("has lost its data", "", ".backup"), "metadata restore"));
+    b.types("lockstep cluster start");
+
+    String renew = "lockstep client add b-%s --mirror %s".formatted(volume, volume);
+    refuses(b, "lockstep mirror follow $v", renew, "mirror follow " + volume + " TOKEN");
+    at(b, "lockstep mount $v ~/files");
+    assertThat(tree(b, "latest/")).isEqualTo(tree(a, ""));
+    b.types("lockstep umount ~/files");
+    String token = token(a, "b");
+    // It is refused until the daemon has reported its replica.
+    Await.untilAsserted(() -> at(b, "lockstep mirror follow $v " + token));
+    a.types("echo later >~/files/note");
+    awaitEqual();
+    at(b, "lockstep volume delete --force --now other-$v");
   }
 
   @Test

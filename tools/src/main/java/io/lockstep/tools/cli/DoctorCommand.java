@@ -11,6 +11,7 @@ import io.lockstep.tools.cli.doctor.Examination;
 import io.lockstep.tools.cli.doctor.ExpiryFindings;
 import io.lockstep.tools.cli.doctor.HiddenDirectories;
 import io.lockstep.tools.cli.doctor.LocalDiagnosis;
+import io.lockstep.tools.cli.doctor.LostMetadata;
 import io.lockstep.tools.cli.doctor.Precautions;
 import io.lockstep.tools.cli.doctor.ToolNotes;
 import io.lockstep.tools.cli.options.ClusterOptions;
@@ -75,6 +76,10 @@ final class DoctorCommand implements Callable<Integer> {
       examine(cluster.find());
     } catch (UserError e) {
       found.addAll(HiddenDirectories.ofMachine(cluster.namedDirectory()));
+      if (ClusterDirectory.machines().isEmpty() && found.isEmpty()) {
+        LostMetadata.ofUnusedDisks().ifPresent(text -> output.err().println("note: " + text));
+        output.err().flush();
+      }
       // Without FUSE there is often no cluster either, and the reason matters more.
       if (found.isEmpty()) {
         throw e;

@@ -8,6 +8,7 @@ import io.lockstep.tools.cli.mirror.MirrorRunCommand;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.DatabaseCacheOption;
 import io.lockstep.tools.cli.options.IfMissing;
+import io.lockstep.tools.cli.options.KeyOptions;
 import io.lockstep.tools.cli.options.MetricsOption;
 import io.lockstep.tools.cli.options.OwnAddress;
 import io.lockstep.tools.cli.options.SameAgain;
@@ -235,10 +236,14 @@ final class MachineCommands {
             "bring back the cluster of this metadata backup, after all its servers were reinstalled")
     private Path backup;
 
+    @Mixin private KeyOptions key;
     @Mixin private IfMissing ifMissing;
 
     @Override
     public Integer call() throws UserError, IOException, Outcome {
+      if (backup == null && key.isGiven()) {
+        throw UserError.misuse("--signing-key and --new-authority need --restore BACKUP");
+      }
       if (ifMissing.isGiven() && where.directory().hasJoined()) {
         Differences differences = self.compare(listen, where, ifMissing);
         where.joinedMachine().compareKind("", differences);
@@ -255,7 +260,7 @@ final class MachineCommands {
       } else {
         try (InputStream in = new BufferedInputStream(Files.newInputStream(backup))) {
           new ClusterReturn(where.cluster(where.directory()), where.progress())
-              .run(Restore.open(in), self.file(listen), self.disks);
+              .run(Restore.open(in), self.file(listen), self.disks, key.wishes());
         }
       }
       where.maybeAdviseBoot();

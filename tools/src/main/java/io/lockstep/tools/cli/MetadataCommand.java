@@ -12,10 +12,14 @@ import io.lockstep.metadata.store.Replacement;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.options.CommandGroup;
+import io.lockstep.tools.cli.options.KeyOptions;
+import io.lockstep.tools.cli.output.Steps;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.machine.KeySearch;
 import io.lockstep.tools.machine.MachineFile;
+import io.lockstep.tools.machine.MasterReturn;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.identity.Authority;
@@ -39,6 +43,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.LongConsumer;
@@ -167,6 +172,9 @@ final class MetadataCommand extends CommandGroup {
         "Creates a master's directory from a backup, when all masters are lost or rolled back.",
         "FILE may also be the directory of a stopped master. To restore that directory in place,"
             + " give it as --data, too; its former content is kept in a subdirectory.",
+        "The automatic backups are in the directory metadata-backups of the storage daemons, and"
+            + " doctor names the newest. They lack the signing key, which the restore takes from this"
+            + " machine's directory.",
         "Afterwards, start a master on the restored directory. Before it serves a volume, it asks"
             + " the storage daemons what has changed since the backup. Files that are newer than the"
             + " backup appear in lost+found."
@@ -215,8 +223,10 @@ final class MetadataCommand extends CommandGroup {
             "restore metadata that has damaged blocks, as a last resort. The master stops each time that it reads one, so copy the files that you can read to another cluster.")
     private boolean acceptDamage;
 
+    @Mixin private KeyOptions key;
+
     @Override
-    public Integer call() throws IOException, UserError {
+    public Integer call() throws IOException, UserError, Outcome {
       // The master of a machine has the name of that machine.
       ClusterDirectory around = new ClusterDirectory(data.resolve(".."));
       boolean ofMachine = around.exists() && around.isMachine();
@@ -237,11 +247,20 @@ final class MetadataCommand extends CommandGroup {
               : new BufferedInputStream(Files.newInputStream(Path.of(file)))) {
         Restore restore = Restore.open(in);
         prepare(restore);
+        Optional<MasterReturn> server =
+            newCluster ? Optional.empty() : MasterReturn.into(data, restore.cluster());
+        if (server.isPresent()) {
+          server.get().refuseBesideLeader();
+        }
+        restore.signWith(
+            new KeySearch(key.wishes(), restore.cluster(), around, server.isEmpty() ? "" : master));
         long cluster;
         try (Progress progress = new Progress("restore", restore.sizeBytes())) {
           cluster = restore.run(data, master, newCluster, Instant.now(), progress);
         }
+        List<String> steps = server.isEmpty() ? List.of() : server.get().finish(restore);
         report(restore, cluster, around);
+        steps.forEach(Steps.printedTo(command.commandLine().getErr()));
       }
       return 0;
     }

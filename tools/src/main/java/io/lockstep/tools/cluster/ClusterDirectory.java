@@ -8,6 +8,8 @@ import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.HomePath;
 import io.lockstep.tools.config.SecretFile;
+import io.lockstep.tools.config.SigningKeyFile;
+import io.lockstep.tools.disks.FoundBackup;
 import io.lockstep.tools.health.LastWords;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.PortFile;
@@ -46,6 +48,7 @@ import java.util.stream.Stream;
  *   storage-N/        quickstart: data of storage daemon N
  *
  *   machine           one of several machines: its name and address ({@link MachineFile})
+ *   signing-key       a server: the key that signs certificates ({@link SigningKeyFile})
  *   masters           one of several machines: the masters when it joined
  *   masters-wanted    one of several machines: how many masters the cluster should have
  *   joining           one of several machines: exists until its join has finished
@@ -76,6 +79,7 @@ public record ClusterDirectory(Path top) {
           "secret",
           "mount-point",
           "machine",
+          SigningKeyFile.NAME,
           "masters",
           "masters-wanted",
           "metrics",
@@ -315,6 +319,11 @@ public record ClusterDirectory(Path top) {
 
   public DiskList disks() {
     return new DiskList(top.resolve("disks"), isMachine() ? List.of(STORAGE) : STORAGES);
+  }
+
+  /** The newest sound metadata backup on the disks of the storage daemons. */
+  public Optional<FoundBackup> newestBackup() {
+    return FoundBackup.newestIn(storages().stream().map(this::data).toList());
   }
 
   /** The masters of which the storage daemons have heard last. */

@@ -2,6 +2,7 @@ package io.lockstep.tools.disks;
 
 import io.lockstep.fs.fuse.MountTable;
 import java.io.IOException;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -58,6 +59,19 @@ public record DiskPlace(MountTable mounts) {
         .map(MountTable.Row::directory)
         .distinct()
         .toList();
+  }
+
+  /** The same as paths. */
+  public List<Path> mountedDisks() {
+    List<Path> disks = new ArrayList<>();
+    for (String mountPoint : mountPoints()) {
+      try {
+        disks.add(Path.of(mountPoint));
+      } catch (InvalidPathException e) {
+        // No command could have been given this name.
+      }
+    }
+    return disks;
   }
 
   public boolean isMountPoint(Path disk) {

@@ -19,6 +19,11 @@ public record StoredDaemon(long cluster, UUID id) {
   /** The name of the data directory on a disk that the user has named. */
   public static final String DIRECTORY = "lockstep";
 
+  /** The place for the data on a disk that the user has named. */
+  public static Path directoryOn(Path disk) {
+    return disk.resolve(DIRECTORY);
+  }
+
   /** Empty if the directory is no daemon's, or does not say whose it is. */
   public static Optional<StoredDaemon> in(Path data) {
     try {

@@ -20,9 +20,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Begins a cluster again from a metadata backup, when no server has kept its certificate. The
- * backup has the authority, so the old disks and clients still belong to it. Internal. Confined to
- * its caller.
+ * Begins a cluster again from a metadata backup, on a machine that has lost its directory. With the
+ * cluster's signing key, the other machines keep their certificates. Confined to its caller.
  */
 public final class ClusterReturn {
   private final Machine machine;
@@ -38,13 +37,14 @@ public final class ClusterReturn {
   }
 
   /** Makes this the first machine, and starts it. Its disks may have data of that cluster. */
-  public void run(Restore backup, MachineFile self, List<Path> disks)
+  public void run(Restore backup, MachineFile self, List<Path> disks, KeySearch.Wishes key)
       throws IOException, UserError, Outcome {
     machine.refuseIfMember();
     ReturningDisks returning = ReturningDisks.among(disks, directory);
     returning.refuseOtherThan(backup.cluster());
     new LocalDisks(directory, progress).check(disks);
 
+    backup.signWith(new KeySearch(key, backup.cluster(), directory, self.name()));
     restoreMaster(backup, self);
     // The master starts alone, because it knows the class and zone of each returning disk.
     directory.disks().write(Map.of());
@@ -66,6 +66,12 @@ public final class ClusterReturn {
             .formatted(backup.taken()));
     progress.accept(
         "certificates that were revoked since then stay revoked if the disks were at feature level 7; see lockstep client list");
+    if (backup.hasNewAuthority()) {
+      KeySearch.JOIN_AGAIN.forEach(progress);
+    } else {
+      progress.accept(
+          "unless the master had this address before, " + MasterReturn.tellOthers(self));
+    }
     progress.accept("next: join the other servers with their old --disk options; lockstep doctor");
   }
 

@@ -78,8 +78,9 @@ final class DiskReturn {
   }
 
   /** Says what is left to do, once the daemons have registered under this machine's name. */
-  void advise() {
+  void advise() throws UserError {
     boolean hasMaster = Files.exists(new KnownMasters(directory).own());
-    returning.cleanUp(before, masters, deadMasters, hasMaster).forEach(progress);
+    String self = MachineFile.read(directory.machineFile()).name();
+    returning.cleanUp(before, masters, deadMasters, hasMaster, self).forEach(progress);
   }
 }

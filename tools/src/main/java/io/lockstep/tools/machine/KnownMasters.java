@@ -9,8 +9,12 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.cluster.ClusterIdFile;
 import io.lockstep.tools.config.Entries;
+import io.lockstep.tools.config.SigningKeyFile;
 import io.lockstep.tools.config.YamlFile;
+import io.lockstep.tools.disks.FoundBackup;
+import io.lockstep.tools.disks.StoredDaemon;
 import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.Request;
@@ -19,6 +23,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -52,6 +57,31 @@ public record KnownMasters(ClusterDirectory directory) {
     return AdminConnection.open(new ClusterAddress(masters, directory.secretFile()));
   }
 
+  /** Whether a master leads, and takes the certificate of this server. */
+  boolean hasLeader() throws IOException, UserError {
+    try (AdminConnection connection = connect()) {
+      connection.status(ASK_NS);
+      return true;
+    } catch (Outcome e) {
+      return false;
+    }
+  }
+
+  /** The id of this machine's cluster; 0 = none of its files tells. */
+  long cluster() throws IOException {
+    for (String role : directory.storages()) {
+      long cluster = StoredDaemon.in(directory.data(role)).map(StoredDaemon::cluster).orElse(0L);
+      if (cluster != 0) {
+        return cluster;
+      }
+    }
+    try {
+      return SigningKeyFile.beside(directory.secretFile()).read().getCluster();
+    } catch (UserError e) {
+      return new ClusterIdFile(directory).read();
+    }
+  }
+
   /** The masters that the cluster has now. */
   public static List<MasterRow> listed(AdminConnection connection) throws Outcome {
     Request list = Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
@@ -59,7 +89,7 @@ public record KnownMasters(ClusterDirectory directory) {
   }
 
   /** Whether this machine has stored data of the cluster, and has no data of a master. */
-  boolean hasOnlyStorage() {
+  public boolean hasOnlyStorage() {
     try {
       for (String role : directory.storages()) {
         if (StorageDirectory.clusterOf(directory.data(role)) != 0) {
@@ -83,8 +113,14 @@ public record KnownMasters(ClusterDirectory directory) {
 
   /** What to do if {@link #isOwnLost}, and no other master leads. */
   public String advice() {
-    return "if other masters have their directories, start them; if all are lost, restore a backup on one machine:"
-        + " lockstep metadata restore BACKUP --data "
+    Optional<FoundBackup> backup = directory.newestBackup();
+    return "if other masters have their directories, start them; if all are lost, restore "
+        + backup
+            .map(found -> "the newest backup, which is of " + found.taken() + " here,")
+            .orElse("a backup")
+        + " on one machine: lockstep metadata restore "
+        + FoundBackup.argument(backup)
+        + " --data "
         + Shell.quote(own())
         + "; then, on each machine that had a master: lockstep cluster start";
   }

@@ -5,12 +5,14 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.DiskList;
 import io.lockstep.tools.disks.DiskPlace;
+import io.lockstep.tools.disks.FoundBackup;
 import io.lockstep.tools.disks.StoredDaemon;
 import io.lockstep.tools.process.PrivateDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,8 +28,12 @@ import java.util.stream.Stream;
 record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
   /** The disks of a new machine; none = its own directory. Each is read as a {@link GivenDisk}. */
   void begin(List<Path> given) throws IOException, UserError {
+    List<Path> all = new ArrayList<>();
     for (Path disk : given) {
-      refuseIfUsed(data(GivenDisk.parse(disk).directory()));
+      all.add(data(GivenDisk.parse(disk).directory()));
+    }
+    for (Path data : all) {
+      refuseIfUsed(data, all);
     }
     beginOrResume(given);
   }
@@ -148,16 +154,25 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
     if (isVolume(real)) {
       throw UserError.misuse("%s is in a volume of Lockstep; expected a local disk", disk);
     }
-    return real.resolve(StoredDaemon.DIRECTORY);
+    return StoredDaemon.directoryOn(real);
   }
 
   static void refuseIfUsed(Path data) throws IOException, UserError {
+    refuseIfUsed(data, List.of(data));
+  }
+
+  /**
+   * @param searched the directories in which to look for a metadata backup
+   */
+  private static void refuseIfUsed(Path data, List<Path> searched) throws IOException, UserError {
     if (Files.exists(data, LinkOption.NOFOLLOW_LINKS) && !isEmptyDirectory(data)) {
       throw UserError.failed(
           "%s is in use or has old data; %schoose another disk, or move that away",
           data,
           StoredDaemon.in(data).isPresent()
-              ? "to keep its replicas, give this disk to a join of its cluster, or, if no server is left, to cluster init --restore BACKUP; otherwise "
+              ? "to keep its replicas, give this disk to a join of its cluster, or, if no server is left, to cluster init --restore "
+                  + FoundBackup.argument(FoundBackup.newestIn(searched))
+                  + "; otherwise "
               : "");
     }
   }

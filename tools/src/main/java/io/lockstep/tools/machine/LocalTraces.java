@@ -3,6 +3,7 @@ package io.lockstep.tools.machine;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.ClusterIdFile;
+import io.lockstep.tools.config.SigningKeyFile;
 import io.lockstep.tools.disks.StoredDaemon;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,6 +47,7 @@ record LocalTraces(ClusterDirectory directory, Consumer<String> progress) {
       }
     }
     Enrolment.end(directory);
+    Files.deleteIfExists(SigningKeyFile.beside(directory.secretFile()).path());
     Files.deleteIfExists(directory.secretFile());
     Files.deleteIfExists(directory.joiningFile());
     Files.deleteIfExists(directory.machineFile());
@@ -60,7 +62,7 @@ record LocalTraces(ClusterDirectory directory, Consumer<String> progress) {
   }
 
   /** The next init or join would otherwise start a process on it. */
-  private static Path putAside(Path data) throws IOException {
+  static Path putAside(Path data) throws IOException {
     Path aside = data.resolveSibling(data.getFileName() + ".left-" + System.currentTimeMillis());
     DurableFiles.move(data, aside);
     return aside;

@@ -113,6 +113,10 @@ public final class Machine {
     if (!token.getName().isEmpty() && !self.zone().isEmpty()) {
       throw UserError.misuse("this token is for a client, which has no zone; leave --zone out");
     }
+    if (hasFormerAuthorityOf(token)) {
+      joinAgain(token);
+      return;
+    }
     boolean resumes = isJoining() && isInClusterOf(token);
     if (!resumes && !disks.isEmpty()) {
       refuseIfMember();
@@ -154,6 +158,34 @@ public final class Machine {
     DurableFiles.replace(directory.joiningFile(), new byte[0]);
     progress.accept("asking " + String.join(", ", token.getMastersList()) + " for a certificate");
     Enrolment.join(token, self.name(), directory);
+  }
+
+  /** Whether the token is of this machine's cluster, to which a restore gave a new authority. */
+  private boolean hasFormerAuthorityOf(JoinToken token) throws IOException, UserError {
+    return directory.hasJoined()
+        && !isInClusterOf(token)
+        && token.getCluster() != 0
+        && token.getCluster() == known.cluster()
+        && token.getName().isEmpty() != isClient();
+  }
+
+  /** The machine keeps its name, address and disks. */
+  private void joinAgain(JoinToken token) throws IOException, UserError, Outcome {
+    refuseWhileMounted();
+    if (!isClient() && known.hasLeader()) {
+      throw UserError.failed(
+          "nothing was changed, because this machine's cluster still runs, and the token is of a restored copy of it; stop that copy, and let its machine join this cluster");
+    }
+    Enrolment.join(token, MachineFile.read(directory.machineFile()).name(), directory);
+    cluster.stop(directory.roles());
+    if (Files.exists(known.own())) {
+      progress.accept("the outdated master is now in " + LocalTraces.putAside(known.own()));
+    }
+    known.replace(token.getMastersList());
+    directory.becomeLatest();
+    if (!isClient()) {
+      start();
+    }
   }
 
   /** The former system's certificate may still exist somewhere, so its name is not given again. */

@@ -151,12 +151,14 @@ record ReturningDisks(Map<Path, StoredDaemon> daemons) {
    * @param masters the names of all masters
    * @param deadMasters the names of those that do not answer
    * @param hasMaster whether this machine has one
+   * @param self the name of this machine, which may be its former one after a restore
    */
   List<String> cleanUp(
       ClusterStatusReply status,
       List<String> masters,
       List<String> deadMasters,
-      boolean hasMaster) {
+      boolean hasMaster,
+      String self) {
     List<DaemonRow> back = rows(status);
     List<String> lines = new ArrayList<>();
     for (String machine : back.stream().map(DaemonRow::getMachine).distinct().toList()) {
@@ -166,6 +168,7 @@ record ReturningDisks(Map<Path, StoredDaemon> daemons) {
               .toList();
       boolean hadMaster = masters.contains(machine);
       if (machine.isEmpty()
+          || machine.equals(self)
           || rest.stream().anyMatch(DaemonRow::getAlive)
           || (hadMaster && !deadMasters.contains(machine))) {
         continue;

@@ -31,7 +31,8 @@ public record Mirrors(AdminConnection connection) {
     MirrorsReply reply = ask(ListMirrors.newBuilder().setCredentialsOf(volume));
     Optional<MirrorRow> row = own(reply.getMirrorsList(), volume);
     return row.isPresent() && reply.hasCredentials()
-        ? Optional.of(Source.of(row.get().getRecord().getSettings(), reply.getCredentials()))
+        ? Optional.of(
+            Source.of(volume, row.get().getRecord().getSettings(), reply.getCredentials()))
         : Optional.empty();
   }
 

@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.identity.CertifiedKey;
+import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.KeyRequest;
 import io.lockstep.wire.message.AskSource;
 import io.lockstep.wire.message.MirrorCredentials;
@@ -41,7 +42,20 @@ public record Source(List<String> masters, String volume, CertifiedKey key) {
     masters = List.copyOf(masters);
   }
 
-  static Source of(MirrorSettings settings, MirrorCredentials stored) throws Outcome {
+  /**
+   * @param mirror the name of the volume in this cluster
+   */
+  static Source of(String mirror, MirrorSettings settings, MirrorCredentials stored)
+      throws Outcome {
+    if (stored.getKey().isEmpty() && !stored.getCertificate().isEmpty()) {
+      String client =
+          Holder.of(CertifiedKey.certificate(stored.getCertificate().toByteArray())).name();
+      throw new Outcome(
+          ErrorCode.BAD_REQUEST,
+          ("the mirror %s has all its copies, but no key for its source, because automatic metadata backups have no keys;"
+                  + " on a server of the source: lockstep client add %s --mirror %s; then here, with the token that it prints: lockstep mirror follow %s TOKEN")
+              .formatted(mirror, client, settings.getSourceName(), mirror));
+    }
     try {
       PKCS8EncodedKeySpec encoded = new PKCS8EncodedKeySpec(stored.getKey().toByteArray());
       return new Source(

@@ -176,9 +176,11 @@ public final class MasterProcess {
       Revocations revocations = new Revocations(server);
       agent.schedule(0, () -> revocations.watch(agent, metadata::revoked));
     }
+    MasterClient leader =
+        new MasterClient(List.of(listener.address()), peers, agent, Times.DEFAULT, new Random());
     CertificateRenewal.start(
         agent,
-        new MasterClient(List.of(listener.address()), peers, agent, Times.DEFAULT, new Random()),
+        leader,
         settings.secretFile(),
         credentials,
         renewed -> {
@@ -192,6 +194,7 @@ public final class MasterProcess {
           "this master does not lead after %d s", TimeUnit.NANOSECONDS.toSeconds(LEAD_NS));
     }
     storeAuthority(metadata, credentials.holder(), settings.data());
+    SigningKeyCopy.start(agent, leader, settings.secretFile(), credentials);
     Ready.write("master", listener.address(), settings.readyFile());
   }
 

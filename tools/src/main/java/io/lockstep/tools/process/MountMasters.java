@@ -3,6 +3,7 @@ package io.lockstep.tools.process;
 import io.lockstep.core.Agent;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.IoReason;
+import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.wire.HostPort;
@@ -13,6 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -20,7 +22,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the addresses of the masters in a file, for the next process of a mount (P17). Its command
- * line has those from the start of the mount, which may all have been replaced since. Immutable.
+ * line has those from the start of the mount, which may all have been replaced since. Also tells a
+ * running mount the addresses that {@code cluster start --masters} was given. Immutable.
  */
 final class MountMasters {
   private static final Logger LOG = LoggerFactory.getLogger(MountMasters.class);
@@ -28,6 +31,7 @@ final class MountMasters {
 
   private final Path file;
   private final List<String> given;
+  private final ClusterDirectory machine;
 
   MountMasters(Path state, MountSettings settings) {
     String mount = settings.directory() + "\0" + settings.secretFile();
@@ -35,17 +39,39 @@ final class MountMasters {
         MountRecord.directory(state)
             .resolve(UUID.nameUUIDFromBytes(mount.getBytes(StandardCharsets.UTF_8)) + ".masters");
     this.given = settings.masters();
+    this.machine = new ClusterDirectory(settings.secretFile().toAbsolutePath().getParent());
   }
 
   List<String> forSuccessor() {
+    return Stream.concat(addressesIn(file).stream(), given.stream()).distinct().toList();
+  }
+
+  /** None if the file is missing. */
+  private static List<String> addressesIn(Path file) {
     try {
-      Stream<String> kept =
-          Files.readAllLines(file).stream().filter(line -> HostPort.parseMaster(line) != null);
-      return Stream.concat(kept, given.stream()).distinct().toList();
+      return Files.readAllLines(file).stream()
+          .filter(line -> HostPort.parseMaster(line) != null)
+          .toList();
     } catch (IOException e) {
-      // Version 0.3 has kept none.
-      return given;
+      return List.of();
     }
+  }
+
+  /** Passes on each change of the machine's list of masters. The agent may wait for the disk. */
+  void watchMachine(Agent agent, Consumer<List<String>> onMoved) {
+    if (machine.isMachine()) {
+      List<String> first = addressesIn(machine.mastersFile());
+      agent.schedule(LOOK_NS, () -> lookAtMachine(agent, onMoved, first));
+    }
+  }
+
+  private void lookAtMachine(Agent agent, Consumer<List<String>> onMoved, List<String> before) {
+    List<String> now = addressesIn(machine.mastersFile());
+    if (!now.isEmpty() && !now.equals(before)) {
+      LOG.info("this machine now looks for the masters at {}", now);
+      onMoved.accept(now);
+    }
+    agent.schedule(LOOK_NS, () -> lookAtMachine(agent, onMoved, now));
   }
 
   /** The agent may wait for the disk. */

@@ -197,6 +197,7 @@ public final class MountProcess {
             new AgentThread("certificate", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE)
                 .start());
     CertificateRenewal.start(disk, session, settings.secretFile(), secret, transport::renew);
+    known.watchMachine(disk, session::onMastersMoved);
     if (handover != null) {
       known.follow(disk, session::masters);
     }

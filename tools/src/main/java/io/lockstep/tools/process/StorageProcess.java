@@ -148,9 +148,12 @@ public final class StorageProcess {
         lifetime.closes(
             new AgentThread("certificate", SystemClock.INSTANCE, INBOX_MAX, Fatal.INSTANCE)
                 .start());
+    MasterClient leader =
+        new MasterClient(settings.masters(), peers, agent, Times.DEFAULT, new Random());
+    SigningKeyCopy.start(agent, leader, settings.secretFile(), credentials);
     CertificateRenewal.start(
         agent,
-        new MasterClient(settings.masters(), peers, agent, Times.DEFAULT, new Random()),
+        leader,
         settings.secretFile(),
         credentials,
         renewed -> {

@@ -7,6 +7,7 @@ import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.disks.FoundBackup;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -77,7 +78,10 @@ record DirectoryOwners(long master, Map<String, Long> storages) {
 
   /** The words behind {@code lockstep} that make the master's directory anew. */
   static String restoreCommand(ClusterDirectory directory) {
-    return "metadata restore BACKUP --data " + Shell.quote(directory.data(ClusterDirectory.MASTER));
+    return "metadata restore "
+        + FoundBackup.argument(directory.newestBackup())
+        + " --data "
+        + Shell.quote(directory.data(ClusterDirectory.MASTER));
   }
 
   /** The storage daemons with data of another cluster, in words; empty if there are none. */

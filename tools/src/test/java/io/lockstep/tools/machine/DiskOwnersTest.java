@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.DoomedVolumes;
+import io.lockstep.tools.config.SigningKeyFile;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -91,13 +92,25 @@ class DiskOwnersTest {
     ReturningDisks returning = among(disk("a", CLUSTER, FIRST));
     List<String> oak = List.of("oak");
 
-    assertThat(returning.cleanUp(status(row(FIRST)), oak, oak, false))
+    assertThat(returning.cleanUp(status(row(FIRST)), oak, oak, false, "oak-2"))
         .singleElement()
         .asString()
         .contains("master remove oak", "client revoke oak", "master add");
-    assertThat(returning.cleanUp(status(row(FIRST)), oak, List.of(), false)).isEmpty();
-    assertThat(returning.cleanUp(status(row(FIRST), row(SECOND).setAlive(true)), oak, oak, false))
+    assertThat(returning.cleanUp(status(row(FIRST)), oak, List.of(), false, "oak-2")).isEmpty();
+    assertThat(returning.cleanUp(status(row(FIRST)), List.of(), List.of(), false, "oak"))
+        .as("a machine that has its former name again")
         .isEmpty();
+    assertThat(
+            returning.cleanUp(
+                status(row(FIRST), row(SECOND).setAlive(true)), oak, oak, false, "oak-2"))
+        .isEmpty();
+  }
+
+  @Test
+  void machineThatLeavesKeepsNoSigningKey() throws Exception {
+    Path key = Files.createFile(SigningKeyFile.beside(directory.secretFile()).path());
+    new LocalTraces(directory, said::add).removeSettings();
+    assertThat(key).doesNotExist();
   }
 
   @Test

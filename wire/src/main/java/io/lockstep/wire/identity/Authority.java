@@ -93,6 +93,17 @@ public final class Authority {
     }
   }
 
+  /** Throws CORRUPT unless the certificate is whole, and the key is its key. */
+  public void check() throws Outcome {
+    try {
+      certificate.verify(certificate.getPublicKey());
+      sign(KeyRequest.create().encoded(), "probe", Grant.ALL, Validity.of(certificate))
+          .verify(certificate.getPublicKey());
+    } catch (GeneralSecurityException | IllegalStateException e) {
+      throw new Outcome(ErrorCode.CORRUPT, "the key of the authority does not fit its certificate");
+    }
+  }
+
   /** A secret: it contains the key. */
   public AuthorityRecord record() {
     return AuthorityRecord.newBuilder()

@@ -164,6 +164,7 @@ public final class Permissions {
       case ENROL -> GUEST;
       case DESCRIBE_CLIENT, SURVEY_SPACE -> MOUNT;
       case RENEW_CERTIFICATE -> ALL_BUT_GUESTS;
+      case GET_SIGNING_KEY -> STORAGE_OR_MASTER;
       // Its receiver refuses it, and says why.
       case BODY_NOT_SET -> ALL_BUT_GUESTS;
     };

@@ -3,6 +3,7 @@ package io.lockstep.wire.master;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Remembers which master to ask. After a failure this is the leader that the refusal named, or else
@@ -51,6 +52,15 @@ public final class Leader {
       boolean changed = !all.isEmpty() && !all.equals(addresses);
       addresses = changed ? List.copyOf(all) : addresses;
       return changed;
+    }
+  }
+
+  /** Adds addresses at which an operator says that masters are now. */
+  void alsoTry(List<String> more) {
+    synchronized (lock) {
+      if (!addresses.containsAll(more)) {
+        addresses = Stream.concat(more.stream(), addresses.stream()).distinct().toList();
+      }
     }
   }
 

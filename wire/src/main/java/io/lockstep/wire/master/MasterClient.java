@@ -127,6 +127,11 @@ public final class MasterClient implements Peer, AutoCloseable {
     return way.leader().addresses();
   }
 
+  /** Adds addresses at which masters may be, until a leader tells all of them. */
+  public void alsoTry(List<String> addresses) {
+    way.leader().alsoTry(addresses);
+  }
+
   /** Internal. A client for the next session, which goes on with the sequence numbers (P32). */
   public MasterClient next() {
     return new MasterClient(way, times, sequences);

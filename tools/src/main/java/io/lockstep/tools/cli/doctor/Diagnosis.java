@@ -326,7 +326,7 @@ public final class Diagnosis {
           "a master of another cluster",
           "answers at an address of this one",
           refused.getMessage(),
-          "if a new cluster was begun on that machine, let it join this one, after this command there: lockstep cluster dissolve");
+          "if a restore has made a new authority, run lockstep cluster token on that machine, and here the line that it prints; if a new cluster was begun on that machine, let it join this one, after this command there: lockstep cluster dissolve");
     }
     return switch (refused.code()) {
       case UNAUTHENTICATED, ACCESS_DENIED, NOT_PERMITTED, WRONG_CLUSTER ->

@@ -112,6 +112,10 @@ public final class Examination {
             view.daemons().stream().map(ClusterViews.DaemonView::machine).toList();
         LocalDiagnosis.tooFewMasters(local.get(), view.masters(), machines).ifPresent(found::add);
       }
+      if (local.isEmpty() && status.getDaemonsCount() == 0) {
+        // A master that finds its directory empty begins a new cluster.
+        LostMetadata.besideSecret(address.secretFile(), status.getCluster()).ifPresent(this::add);
+      }
       lookForData(local, status);
       return;
     }
@@ -122,6 +126,12 @@ public final class Examination {
     if (refusal.isEmpty() && found.stream().noneMatch(each -> each.about().startsWith("master"))) {
       String all = String.join(",", address.masters());
       add(Finding.of("master " + all, masters, NextStep.forMaster(masters, all, null)));
+    }
+    if (masters != ProcessState.RUNNING) {
+      (local.isPresent()
+              ? LostMetadata.ofServer(local.get())
+              : LostMetadata.besideSecret(address.secretFile(), 0))
+          .ifPresent(this::add);
     }
     examineWaits(connection);
   }

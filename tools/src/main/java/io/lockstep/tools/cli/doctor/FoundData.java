@@ -14,7 +14,6 @@ import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.DownReason;
 import java.io.IOException;
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -126,14 +125,7 @@ record FoundData(List<Finding> astray, List<String> stopped) {
   }
 
   private static List<Path> unusedDisks(ClusterDirectory directory) throws IOException {
-    List<Path> disks = new ArrayList<>();
-    for (String mountPoint : DiskPlace.here().mountPoints()) {
-      try {
-        disks.add(Path.of(mountPoint));
-      } catch (InvalidPathException e) {
-        // No command could have been given this name.
-      }
-    }
+    List<Path> disks = new ArrayList<>(DiskPlace.here().mountedDisks());
     directory.storages().forEach(role -> disks.remove(directory.data(role).getParent()));
     return disks;
   }
