@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Await;
 import io.lockstep.core.Build;
-import io.lockstep.core.ChildJvm;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
@@ -18,7 +17,6 @@ import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.LogStamp;
 import io.lockstep.wire.message.NoteStamps;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -37,7 +35,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("long")
 class OldMastersTest {
   private static final long KEEPS_LOG = RaftOptions.SNAPSHOT_ENTRIES;
-  private static final String CAUGHT = "the mutant is caught";
   private static final String RAFT = "io.lockstep.metadata.raft.";
 
   @Test
@@ -202,7 +199,6 @@ class OldMastersTest {
     }
   }
 
-  /** Ratis finds its transport by name in one class loader, so each mutant needs a process. */
   @ParameterizedTest
   @Execution(ExecutionMode.CONCURRENT)
   @CsvSource(
@@ -219,21 +215,6 @@ class OldMastersTest {
       throws IOException {
     Patch patch = Patch.of(RAFT + type, statement, "");
     // A follower that never catches up shows only at the deadline.
-    List<String> command =
-        ChildJvm.command(getClass(), patch.jvmOption(directory), "-Dtest.deadlineSeconds=40");
-    command.add(test);
-    Process mutant = new ProcessBuilder(command).redirectErrorStream(true).start();
-    String output = new String(mutant.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    patch.checkOutput(output);
-    assertThat(output).contains(CAUGHT);
-  }
-
-  public static void main(String[] test) throws ReflectiveOperationException {
-    try {
-      OldMastersTest.class.getDeclaredMethod(test[0]).invoke(new OldMastersTest());
-    } catch (java.lang.reflect.InvocationTargetException e) {
-      System.out.println(e.getCause() instanceof AssertionError ? CAUGHT : e.getCause());
-    }
-    System.exit(0);
+    RatisMutant.assertCaught(patch, getClass(), test, directory, "-Dtest.deadlineSeconds=40");
   }
 }

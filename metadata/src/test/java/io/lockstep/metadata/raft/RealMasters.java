@@ -60,9 +60,26 @@ final class RealMasters implements AutoCloseable {
 
   volatile Links links = (from, to, kind, delivery) -> delivery.run();
 
+  /** Lets a test watch each master, and come between them. */
+  interface Observer {
+    default void onStarted(String name, MasterRaft master) throws IOException {}
+
+    default void onExecuting(String name, LogEntry entry, long index) {}
+
+    default Peer between(String from, String to, Peer link) {
+      return link;
+    }
+  }
+
   private final long snapshotEntries;
+  private final Observer observer;
 
   RealMasters(long snapshotEntries) throws IOException {
+    this(snapshotEntries, new Observer() {});
+  }
+
+  RealMasters(long snapshotEntries, Observer observer) throws IOException {
+    this.observer = observer;
     this.top = Files.createTempDirectory("masters");
     this.snapshotEntries = snapshotEntries;
   }
@@ -103,12 +120,13 @@ final class RealMasters implements AutoCloseable {
           MasterRaft.open(
               MasterDirectory.open(path(name), 7, name),
               new RaftOptions(snapshotEntries, !name.equals("m1")),
-              to -> link(name, to),
+              to -> observer.between(name, to, link(name, to)),
               SystemClock.INSTANCE,
               new Events(name));
       running.put(name, master);
       master.announce(name);
       master.start();
+      observer.onStarted(name, master);
     }
   }
 
@@ -290,6 +308,7 @@ final class RealMasters implements AutoCloseable {
 
     @Override
     public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
+      observer.onExecuting(name, entry, index);
       return operations.apply(state, entry, index);
     }
 

@@ -24,8 +24,12 @@ import java.util.stream.LongStream;
 /**
  * A model of Ratis for one run of one of several masters: it elects a leader, copies the leader's
  * entries to the others, and says which entries a majority has. The lease of the leader and the
- * rule that guards it ({@link Votes}) are those of production. Confined to the thread of the
- * simulation.
+ * rule that guards it ({@link Votes}) are those of production.
+ *
+ * <p>The model stores entries before it confirms them. Ratis does so only behind {@code AppendGate}
+ * (P52), which {@code RaftFaultsTest} tries on real masters.
+ *
+ * <p>Confined to the thread of the simulation.
  */
 final class ModelRaft {
   private static final long ELECTION_NS = 1_000_000_000;
