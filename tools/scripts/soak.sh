@@ -107,6 +107,22 @@ on_debian() { DEBIAN_SUITE=$1 "$top/tools/ci/fresh-root" --verify; }
 with_ansible() { "$top/tools/ci/ansible"; }
 real_boot() { "$top/tools/ci/boot"; }
 
+# readme_commands FIRST,LAST: prints the commands in those rows of the README's table of bugs. LAST may be $.
+# shellcheck disable=SC2016
+readme_commands() { sed -nE '/^\| bug \| command \|$/,/^$/s/.*\| `([^`]+)` \|$/\1/p' "$top/README.md" | sed -n "$1p"; }
+
+# from_readme FIRST,LAST: types these commands at the top of the tree, as a user does.
+from_readme() {
+  local commands typed verdict=0
+  mapfile -t commands < <(readme_commands "$1")
+  ((${#commands[@]})) || { say "the README's table of bugs has no command in the rows $1"; return 1; }
+  for typed in "${commands[@]}"; do
+    say "\$ $typed"
+    (cd "$top" && bash -c "$typed" </dev/null) || { say "this command of the README has failed: $typed"; verdict=1; }
+  done
+  return "$verdict"
+}
+
 with_extra_draws() {
   local draws
   for draws; do

@@ -11,6 +11,7 @@ import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -22,31 +23,40 @@ import tools.jackson.databind.JsonNode;
  * The reproduction of OpenZFS's issue 17138, as a user runs it. The gate has the same mutant on
  * real mounts in MountEndsIT.
  */
-@Tag("soak")
+@Tag("long")
 @Needs(FUSE)
 class ReproMountStormIT {
-  private static JsonNode repro(String variant, int exitCode) throws Exception {
-    String minutes = "--minutes=" + System.getProperty("storm.minutes", "0.1");
-    Said said =
-        TestCluster.run(
-            Map.of(),
-            List.of("repro", "mount-storm", "--variant=" + variant, minutes, "--output=json"));
+  private static JsonNode repro(String variant, int exitCode, String... size) throws Exception {
+    List<String> words = new ArrayList<>(List.of("repro", "mount-storm", "--output=json"));
+    words.add("--variant=" + variant);
+    words.add("--minutes=" + System.getProperty("storm.minutes", "0.1"));
+    words.addAll(List.of(size));
+    Said said = TestCluster.run(Map.of(), words);
     System.out.println(said.out());
     assertThat(said.exitCode()).as(said.out() + said.err()).isEqualTo(exitCode);
     return said.json();
   }
 
   @Test
+  void smallStormLeavesNothing() throws Exception {
+    assertThat(repro("lockstep", 0, "--mounts=3", "--threads=8").path("races").asLong())
+        .isPositive();
+  }
+
+  @Test
+  @Tag("soak")
   void everyMountOfOursComesBack() throws Exception {
     assertThat(repro("lockstep", 0).path("races").asLong()).isPositive();
   }
 
   @Test
+  @Tag("soak")
   void mountOfZfsWaitsForTheOneBeforeIt() throws Exception {
     assertThat(repro("zfs-before", 1).path("violation").asString()).contains("has no user left");
   }
 
   @Test
+  @Tag("soak")
   void signalLeavesNothing(@TempDir Path runs) throws Exception {
     ProcessBuilder builder =
         new ProcessBuilder(
