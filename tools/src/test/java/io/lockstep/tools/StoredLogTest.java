@@ -25,6 +25,7 @@ import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
 import org.apache.ratis.server.raftlog.segmented.LogSegment;
 import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
 import org.apache.ratis.util.SizeInBytes;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -41,39 +42,50 @@ class StoredLogTest {
   @TempDir Path top;
 
   @ParameterizedTest
-  @ValueSource(strings = {"2944d894", "e24f1d5c", "df83ed11", "edd789db", "66e777c4"})
+  @ValueSource(strings = {"2944d894", "e24f1d5c", "df83ed11", "edd789db", "66e777c4", "f86f8d20"})
   void replayGivesTheStoredCheckpoint(String release) throws Exception {
+    // The leader may have deleted the entries before its checkpoint.
+    replays(release, "master[^/]*", "master-3", 200);
+  }
+
+  /** Only this log has certificates, the rights of clients, and a mirror's follower. */
+  @Test
+  void replayOfAMirrorsSourceGivesItsCheckpoint() throws Exception {
+    replays("f86f8d20", "machines/source/master", "machines/source/master", 50);
+  }
+
+  private void replays(String release, String withCheckpoint, String withLog, int rowsMin)
+      throws Exception {
     String file = "src/test/releases/" + release + ".tar.xz";
     assertThat(new ProcessBuilder("tar", "-xf", file, "-C", top.toString()).start().waitFor())
         .isZero();
-    Path checkpoint = find(".*/master[^/]*/state/checkpoint-[^/]*").get(0);
+    Path checkpoint = find(withCheckpoint + "/state/checkpoint-[^/]*").get(0);
     try (RocksKvStore stored = RocksKvStore.open(checkpoint);
         KvStore.Snapshot expected = stored.snapshot();
         KvStore.Batch replayed = new MemoryKvStore().begin()) {
       MasterState state = new MasterState(new Namespace());
       ReplayedDigest digest = new ReplayedDigest();
       for (LogEntryProto entry :
-          entries().headMap(MasterRaft.appliedIndex(expected) + 1).values()) {
+          entries(withLog).headMap(MasterRaft.appliedIndex(expected) + 1).values()) {
         byte[] bytes = entry.getStateMachineLogEntry().getLogData().toByteArray();
         LogEntry logged = LogEntry.parseFrom(bytes);
         state.apply(replayed, logged, entry.getIndex());
         digest.onApplied(replayed, logged, entry.getTerm(), entry.getIndex());
       }
-      assertThat(rows(expected)).hasSizeGreaterThan(200);
+      assertThat(rows(expected)).hasSizeGreaterThan(rowsMin);
       assertThat(rows(replayed)).containsExactlyElementsOf(rows(expected));
     }
   }
 
   private List<Path> find(String pattern) throws IOException {
     try (Stream<Path> all = Files.walk(top)) {
-      return all.filter(path -> path.toString().matches(pattern)).toList();
+      return all.filter(path -> top.relativize(path).toString().matches(pattern)).toList();
     }
   }
 
-  private NavigableMap<Long, LogEntryProto> entries() throws IOException {
+  private NavigableMap<Long, LogEntryProto> entries(String master) throws IOException {
     TreeMap<Long, LogEntryProto> entries = new TreeMap<>();
-    // The leader may have deleted the entries before its checkpoint.
-    for (Path file : find(".*/master-3/raft/.*/log_.*")) {
+    for (Path file : find(master + "/raft/.*/log_.*")) {
       LogSegment.readSegmentFile(
           file.toFile(),
           LogSegmentPath.matchLogSegment(file).getStartEnd(),

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * The life of a volume that the last release has stored on small disks: it gains replica sets after
- * the upgrade, and each command that covers a whole volume covers them all (P22).
+ * The life of a volume that release 0.1 has stored on small disks: it gains replica sets after the
+ * upgrade, and each command that covers a whole volume covers them all (P22).
  */
 @Tag("soak")
 @Needs({ROOT, FUSE, LOOP_DEVICES})

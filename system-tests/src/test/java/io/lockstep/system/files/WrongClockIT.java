@@ -5,11 +5,11 @@ import static io.lockstep.core.Need.FUSE;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
+import io.lockstep.system.rig.FakeClock;
 import io.lockstep.system.rig.SharedCluster;
 import io.lockstep.system.rig.TestCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -70,18 +70,7 @@ class WrongClockIT extends ClusterCase {
   void changesGetTheLeadersTimeAndMakeSeesThem() throws Exception {
     Path right = own(mounted(TestCluster.MOUNT));
     Path clock = Files.writeString(cluster.top().resolve("clock"), "+30d\n");
-    cluster.setEnvironment(
-        ROLE,
-        Map.of(
-            "LD_PRELOAD",
-                script(
-                    right,
-                    "ls /usr/lib{/*,64,}/faketime/libfaketimeMT.so.1 2>/dev/null | grep -m1 ."),
-            "FAKETIME_TIMESTAMP_FILE", clock.toString(),
-            "FAKETIME_CACHE_DURATION", "1",
-            "FAKETIME_DONT_FAKE_MONOTONIC", "1",
-            "FAKETIME_FORCE_MONOTONIC_FIX", "0",
-            "NO_FAKE_STAT", "1"));
+    cluster.setEnvironment(ROLE, FakeClock.variables("FAKETIME_TIMESTAMP_FILE", clock.toString()));
     Path wrong = own(cluster.mount(ROLE, VOLUME));
     try {
       TestCluster.shell("grep -q libfaketime /proc/$1/maps", cluster.process(ROLE).pid());

@@ -13,31 +13,38 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Hands mounts over between release 0.5 and this version, in both directions, under programs that
- * keep files open and check their results (P17). The release serves through libfuse 2, which must
+ * Hands mounts over between a release and this version, in both directions, under programs that
+ * keep files open and check their results (P17). Release 0.5 serves through libfuse 2, which must
  * be shown the kernel's first request again, whichever version has answered it.
  */
 @Tag("soak")
 @Needs(FUSE)
 class ReleaseHandoverIT extends ClusterCase {
-  private static final String RELEASE = "66e777c4";
   private static final String BEGUN_BY_OLDER = "mount";
   private static final String BEGUN_BY_NEWER = "mount-2";
 
   private Path older;
   private HandoverLoad load;
 
-  @Test
+  @AfterEach
+  void stop() throws Exception {
+    stopCluster();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"66e777c4", RollingUpgradeIT.LAST_RELEASE})
   @Timeout(value = 30, unit = TimeUnit.MINUTES)
-  void mountOfEitherVersionGoesToTheOtherAndBack() throws Exception {
+  void mountOfEitherVersionGoesToTheOtherAndBack(String release) throws Exception {
     Path top = TestCluster.runDirectory("release-handover");
     Path newer = TestCluster.launcher();
-    older = RollingUpgradeIT.releaseLauncher(top, RELEASE);
+    older = RollingUpgradeIT.releaseLauncher(top, release);
     Path launcher = Files.createSymbolicLink(top.resolve("launcher"), older);
     cluster = TestCluster.empty(top, launcher, Map.of());
     cluster.startDaemons(1, 3);
@@ -68,9 +75,9 @@ class ReleaseHandoverIT extends ClusterCase {
   }
 
   private void isServedBy(String role, Path version) throws Exception {
-    String maps = Files.readString(Path.of("/proc/" + cluster.process(role).pid(), "maps"));
-    assertThat(maps.contains("libfuse"))
-        .as("%s has libfuse", role)
-        .isEqualTo(version.equals(older));
+    String command = Files.readString(Path.of("/proc/" + cluster.process(role).pid(), "cmdline"));
+    assertThat(command.contains(TestCluster.environment().get("LOCKSTEP_DIST") + "/lib/"))
+        .as("%s runs this version: %s", role, command)
+        .isEqualTo(!version.equals(older));
   }
 }

@@ -35,8 +35,8 @@ import org.junit.jupiter.api.Timeout;
 @Tag("soak")
 @Needs(FUSE)
 public class RollingUpgradeIT extends ClusterCase {
-  private static final String RELEASE = "66e777c4";
-  private static final String BEHIND = "runs version 0.5.0";
+  static final String LAST_RELEASE = "f86f8d20";
+  private static final String BEHIND = "runs version 0.6.0";
   private static final long SEED = Long.getLong("seed", 1);
 
   private final Map<String, KeptMount> mounts = new TreeMap<>();
@@ -81,10 +81,9 @@ public class RollingUpgradeIT extends ClusterCase {
   }
 
   private void startRelease() throws Exception {
-
     Path top = TestCluster.runDirectory("rolling");
     launcher = top.resolve("launcher");
-    older = releaseLauncher(top, RELEASE);
+    older = releaseLauncher(top, LAST_RELEASE);
     choose(older);
     cluster = TestCluster.empty(top, launcher, Map.of());
     cluster.useTls();

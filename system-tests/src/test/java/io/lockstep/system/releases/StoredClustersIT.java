@@ -9,6 +9,7 @@ import io.lockstep.core.Needs;
 import io.lockstep.metadata.backup.Restore;
 import io.lockstep.system.files.SegmentsIT;
 import io.lockstep.system.rig.ClusterCase;
+import io.lockstep.system.rig.FakeClock;
 import io.lockstep.system.rig.PrivateNetwork;
 import io.lockstep.system.rig.TestCluster;
 import java.io.IOException;
@@ -18,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -45,16 +47,27 @@ class StoredClustersIT extends ClusterCase {
   private static final Path SCRIPT = RELEASES.resolve("stored-cluster");
   private static final List<Integer> METRICS_PORTS = List.of(9400, 9401, 9404, 9405, 9406);
   private static final Pattern LABEL = Pattern.compile("(\\w+)=\"");
+  private static final long HOUR_S = 3600;
 
   private Path expected;
 
+  /** The variables that set the clocks of the cluster's processes. */
+  private Map<String, String> clock;
+
   private void unpack(String release) throws Exception {
-    cluster = TestCluster.empty("stored");
+    Path top = TestCluster.runDirectory("stored");
+    TestCluster.shell("tar -xf \"$1\" -C \"$2\"", RELEASES.resolve(release + ".tar.xz"), top);
+    expected = top.resolve("expected");
+    clock = Files.exists(expected.resolve("time")) ? soonAfterTheCrash() : Map.of();
+    cluster = TestCluster.empty(top, TestCluster.launcher(), clock);
     // The masters need the ports that they had.
     cluster.closes(new PrivateNetwork());
-    TestCluster.shell(
-        "tar -xf \"$1\" -C \"$2\"", RELEASES.resolve(release + ".tar.xz"), cluster.top());
-    expected = cluster.top().resolve("expected");
+  }
+
+  /** Otherwise certificates, deleted volumes and undo snapshots would have expired. */
+  private Map<String, String> soonAfterTheCrash() throws IOException {
+    long then = Long.parseLong(Files.readString(expected.resolve("time"))) + 2 * HOUR_S;
+    return FakeClock.variables("FAKETIME", "%+d".formatted(then - Instant.now().getEpochSecond()));
   }
 
   @AfterEach
@@ -109,6 +122,7 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void clusterWithSegmentsZonesAndAHistory() throws Exception {
     unpack("df83ed11");
     hasAllOfTheThirdLevel(opensWhole());
@@ -121,9 +135,109 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void clusterWithARebuiltDaemonAndSkippedChanges() throws Exception {
     unpack("66e777c4");
+    hasAllOfTheFifthLevel(opensWhole());
+  }
+
+  @Test
+  void clusterWithAMirrorQuotasAndWaysBack() throws Exception {
+    unpack("f86f8d20");
     Path demo = opensWhole();
+    mirrorGoesOn();
+    quotasGoOn();
+    deletedVolumeComesBack();
+    JsonNode snapshots = succeeds("snapshot", "list", "branch", "--output=json").json();
+    String undo = names(snapshots, "before-revert-").getFirst();
+    shows(cluster.mount("mount-8", "branch@" + undo), "before-revert");
+    cluster.stop("mount-8");
+    hasAllOfTheFifthLevel(demo);
+  }
+
+  /** The mirror's cluster is upgraded first. Its source follows between two rounds. */
+  private void mirrorGoesOn() throws Exception {
+    Path mirror = cluster.mount("mount-5", "photos");
+    List<String> copies = names(succeeds("snapshot", "list", "photos", "--output=json").json(), "");
+    shows(mirror.resolve(copies.get(copies.size() - 2)), "photos-first");
+    shows(mirror.resolve("latest/"), "photos-copied");
+    try (StoredSource source = new StoredSource(cluster.top(), clock)) {
+      source.start();
+      answers("source.json", source::ask);
+      Path photos = source.mountAtItsClient();
+      shows(photos, "photos");
+      copiesOnlyChanges();
+      Await.untilAsserted(() -> shows(mirror.resolve("latest/"), "photos"));
+      source.upgrade();
+      source.clientsHaveTheirRights();
+      copiesOnlyChanges();
+      succeeds("mirror", "check", "photos");
+    }
+    cluster.stop("mount-5");
+  }
+
+  private static void copiesOnlyChanges() {
+    // The mirror may not have noticed yet that its source is back.
+    Await.until("a round ends", () -> cluster.ask("mirror", "sync", "photos").exitCode() == 0);
+    assertThat(succeeds("mirror", "sync", "photos").err()).contains("copied or updated 0 files");
+  }
+
+  private void quotasGoOn() throws Exception {
+    JsonNode now = succeeds("quota", "list", "homes", "--all", "--output=json").json();
+    JsonNode then = released("well.json").get("quota list homes --all");
+    // The names of users and groups differ between machines.
+    for (String key : List.of("kind", "id", "bytes", "maxBytes", "files", "maxFiles")) {
+      assertThat(now.findValues(key)).as(key).isNotEmpty().isEqualTo(then.findValues(key));
+    }
+    Path homes = cluster.mount("mount-6", "homes", "allow_other");
+    shows(homes, "homes");
+    script(
+        homes,
+        """
+        exceeds() { { setpriv --reuid $1 --regid $2 --clear-groups fallocate -l $3 $4 || :; } 2>&1 | grep quota; }
+        exceeds 9 9 1M physics/directory
+        exceeds 7 7 2M people/user
+        exceeds 9 8 3M people/group
+        exceeds 9 9 4M people/each-user
+        setpriv --reuid 9 --regid 9 --clear-groups fallocate -l 3M people/fits
+        """);
+    cluster.stop("mount-6");
+  }
+
+  private void deletedVolumeComesBack() throws Exception {
+    succeeds("volume", "undelete", "regretted");
+    Path regretted = cluster.mount("mount-7", "regretted");
+    shows(regretted, "regretted");
+    shows(regretted.resolve(".snapshots/first"), "regretted-first");
+    cluster.stop("mount-7");
+  }
+
+  private static List<String> names(JsonNode snapshots, String prefix) {
+    return snapshots.findValuesAsString("name").stream()
+        .filter(name -> name.startsWith(prefix))
+        .sorted()
+        .toList();
+  }
+
+  private static TestCluster.Said succeeds(String... words) {
+    TestCluster.Said said = cluster.ask(words);
+    assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
+    return said;
+  }
+
+  @Test
+  @Tag("soak")
+  void backupOfAMasterWithCertificates() throws Exception {
+    unpack("f86f8d20");
+    try (StoredSource source = new StoredSource(cluster.top(), clock)) {
+      source.restoreItsMaster();
+      source.start();
+      shows(source.mountAtItsClient(), "photos");
+      source.clientsHaveTheirRights();
+    }
+  }
+
+  private void hasAllOfTheFifthLevel(Path demo) throws Exception {
     shows(cluster.mount("mount-4", "outage"), "outage");
     cluster.stop("mount-4");
     hasAllOfTheFourthLevel(demo);
@@ -169,7 +283,7 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"e24f1d5c", "df83ed11", "edd789db", "66e777c4"})
+  @ValueSource(strings = {"e24f1d5c", "df83ed11", "edd789db", "66e777c4", "f86f8d20"})
   @Tag("soak")
   void backupsOfMastersAndOfAVolume(String release) throws Exception {
     restoresTheMasters(release);
@@ -211,7 +325,7 @@ class StoredClustersIT extends ClusterCase {
       restore.run(
           cluster.directory().data(TestCluster.MASTER),
           false,
-          restore.taken().plusSeconds(3600),
+          restore.taken().plusSeconds(HOUR_S),
           bytes -> {});
     }
     opensWhole();
@@ -239,7 +353,7 @@ class StoredClustersIT extends ClusterCase {
             .redirectError(ProcessBuilder.Redirect.INHERIT)
             .start();
     try {
-      answers("well.json");
+      answers("well.json", cluster::ask);
     } finally {
       holder.getOutputStream().close();
       Await.exit(holder);
@@ -249,16 +363,23 @@ class StoredClustersIT extends ClusterCase {
   private void answersWithoutADaemon(Path demo) throws Exception {
     cluster.kill(TestCluster.storage(3));
     Files.writeString(demo.resolve("late/missed"), "again");
-    answers("ill.json");
+    answers("ill.json", cluster::ask);
+  }
+
+  private JsonNode released(String file) {
+    return new ObjectMapper().readTree(expected.resolve(file).toFile());
+  }
+
+  private interface CommandLine {
+    TestCluster.Said ask(String... words) throws Exception;
   }
 
   /** Asks until the rows are there, too: those of locks and marks come a moment late. */
-  private void answers(String file) throws IOException {
-    for (Map.Entry<String, JsonNode> released :
-        new ObjectMapper().readTree(expected.resolve(file).toFile()).properties()) {
+  private void answers(String file, CommandLine commands) {
+    for (Map.Entry<String, JsonNode> released : released(file).properties()) {
       String[] words = (released.getKey() + " --output=json").split(" ");
       Await.untilAsserted(() -> {
-        TestCluster.Said said = cluster.ask(words);
+        TestCluster.Said said = commands.ask(words);
         Set<String> missing = keys("", released.getValue());
         missing.removeAll(keys("", said.json()));
         // A counter of lockd appears with its first event.

@@ -83,7 +83,7 @@ class AccountQuotasIT extends ClusterCase {
   }
 
   @Test
-  void volumeOfTheLastReleaseGetsLimits() throws Exception {
+  void volumeFromBeforeQuotasGetsLimits() throws Exception {
     cluster = TestCluster.empty("stored");
     // The masters need the ports that they had.
     cluster.closes(new PrivateNetwork());
