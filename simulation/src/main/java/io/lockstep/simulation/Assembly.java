@@ -12,6 +12,7 @@ import io.lockstep.simulation.faults.ClassChurn;
 import io.lockstep.simulation.faults.DiskChurn;
 import io.lockstep.simulation.faults.DiskRollbacks;
 import io.lockstep.simulation.faults.FaultRounds;
+import io.lockstep.simulation.faults.ForgetfulDisk;
 import io.lockstep.simulation.faults.Handovers;
 import io.lockstep.simulation.faults.MasterRollbacks;
 import io.lockstep.simulation.faults.Operator;
@@ -134,6 +135,7 @@ final class Assembly {
         has(Feature.SNAPSHOTS) && run.chance().oneIn("heals are slow", 2),
         () -> new SlowHeals(run));
     addIf(has(Feature.DISK_ROLLBACKS), () -> new DiskRollbacks(run));
+    addIf(has(Feature.FORGETFUL_DISK), () -> new ForgetfulDisk(run, faults));
     addIf(has(Feature.MASTER_ROLLBACKS), () -> new MasterRollbacks(run));
     addIf(changesReplicas(), () -> new ReplicaChurn(run));
     // When this part calms, it starts all processes that those above have left down.

@@ -7,6 +7,7 @@ import static io.lockstep.simulation.Feature.CLEARED_LEASES;
 import static io.lockstep.simulation.Feature.CLONES;
 import static io.lockstep.simulation.Feature.DISK_ROLLBACKS;
 import static io.lockstep.simulation.Feature.DRAINS;
+import static io.lockstep.simulation.Feature.FORGETFUL_DISK;
 import static io.lockstep.simulation.Feature.HANDOVERS;
 import static io.lockstep.simulation.Feature.HEALTHY;
 import static io.lockstep.simulation.Feature.MASTER_ROLLBACKS;
@@ -18,6 +19,7 @@ import static io.lockstep.simulation.Feature.ORDERLY_STOPS;
 import static io.lockstep.simulation.Feature.OTHER_INLINE_LIMITS;
 import static io.lockstep.simulation.Feature.OTHER_TIMERS;
 import static io.lockstep.simulation.Feature.QUOTAS;
+import static io.lockstep.simulation.Feature.RELAYS;
 import static io.lockstep.simulation.Feature.REPLICA_COUNTS;
 import static io.lockstep.simulation.Feature.RESTORE;
 import static io.lockstep.simulation.Feature.RESTORED_DELETIONS;
@@ -70,7 +72,7 @@ final class Exclusions {
       Set.of(SEGMENT_SIZES, QUOTAS, SCRUBS, DRAINS, REPLICA_COUNTS, CLEARED_LEASES, UPGRADE, MOVES);
   private static final Set<Feature> DRILLS = Set.of(ROT, REVERT, UNDELETE, RESTORE, CLONES);
   private static final Set<Feature> FAULTS =
-      Set.of(DISK_ROLLBACKS, MASTER_ROLLBACKS, ORDERLY_STOPS, HANDOVERS);
+      Set.of(DISK_ROLLBACKS, MASTER_ROLLBACKS, ORDERLY_STOPS, HANDOVERS, FORGETFUL_DISK);
 
   /** Their checkers know each cause for which a call may fail or wait. */
   private static final Set<Enum<?>> STRICT =
@@ -125,6 +127,11 @@ final class Exclusions {
               Set.of(AGED_FILE),
               Set.of(ONLY_ORDERLY_STOPS),
               "these stops promise no error, but may leave only a damaged block in reach"),
+          new Row(
+              Set.of(FORGETFUL_DISK),
+              Set.of(
+                  AGED_FILE, MOVES, REPLICA_COUNTS, DISK_ROLLBACKS, ORDERLY_STOPS, RELAYS, UPGRADE),
+              "its promise needs the other members in step, and the highest level"),
           new Row(Set.of(TREES), Set.of(NAMES_SYNC), "the workload is about writing behind"),
           new Row(Set.of(MOVES), Set.of(REPLICA_COUNTS), "moves change the number themselves"),
           new Row(

@@ -86,7 +86,10 @@ enum Feature {
   /** The cluster begins at an earlier feature level, and is upgraded under load (P19). */
   UPGRADE(4),
   /** The cluster stays at the first feature level that has segments. */
-  THIRD_LEVEL(2);
+  THIRD_LEVEL(2),
+
+  /** One disk forgets its last seconds in power cuts (P55). No other fault hits a daemon. */
+  FORGETFUL_DISK(5);
 
   /** The features that change a setting with which Lockstep is shipped. */
   static final Set<Feature> SETTINGS = Set.copyOf(EnumSet.range(NAMES_SYNC, THIRD_LEVEL));

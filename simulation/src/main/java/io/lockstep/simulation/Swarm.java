@@ -75,6 +75,9 @@ final class Swarm {
     if (has(Feature.HEALTHY) || has(Feature.ONLY_ORDERLY_STOPS)) {
       return Set.of();
     }
+    if (has(Feature.FORGETFUL_DISK)) {
+      return chance.some(Set.of(Fault.MOUNT_KILL, Fault.MASTER_KILL, Fault.DUPLICATION), 3);
+    }
     return switch (workload) {
       // These bring their own faults, which need a cluster that is mostly healthy.
       case OUTAGES, RESTORES, OLD_LOGS, SICK_MACHINE -> Set.of();
@@ -152,7 +155,8 @@ final class Swarm {
           case SICK_MACHINE -> List.of(3);
           default -> List.of(1, 2, 2, 3, 3, 3, 3, 3, 4, 5);
         };
-    return Math.max(has(Feature.ROT) ? 2 : 1, chance.pick("replicas", counts));
+    return Math.max(
+        has(Feature.ROT) || has(Feature.FORGETFUL_DISK) ? 2 : 1, chance.pick("replicas", counts));
   }
 
   private int spareDaemons() {

@@ -4,13 +4,21 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.DirectoryAges;
 import org.junit.jupiter.api.Test;
 
-/** The hunt finds a master that takes an old disk for the current one (P30). */
+/** The hunt finds a master that takes an old disk for the current one (P30, P55). */
 class OldDiskHuntTest {
   @Test
-  void seedsWithRollbacksFindAnIgnoredStamp() {
+  void seedsWithRollbacksFindAnIgnoredStampAndTally() {
     Seeds.with(Feature.DISK_ROLLBACKS)
-        .from(1)
+        .from(9)
         .assertFind(
-            Patch.of(DirectoryAges.class, "own.getStamp() < remembered.getStamp()", "false"));
+            Patch.of(DirectoryAges.class, "own.getStamp() < remembered.getStamp()", "false")
+                .and("|| forgot", ""));
+  }
+
+  @Test
+  void seedsWithAForgetfulDiskFindAnIgnoredTally() {
+    Seeds.with(Feature.FORGETFUL_DISK)
+        .from(21)
+        .assertFind(Patch.of(DirectoryAges.class, "|| forgot", ""));
   }
 }

@@ -2,7 +2,7 @@ package io.lockstep.wire;
 
 import io.lockstep.wire.message.DirectoryAge;
 
-/** Compares the directory of a storage daemon with what the log remembers (P30). Immutable. */
+/** Compares the directory of a storage daemon with what the log remembers (P30, P55). Immutable. */
 public final class DirectoryAges {
   private DirectoryAges() {}
 
@@ -12,8 +12,14 @@ public final class DirectoryAges {
         own.getIncarnation() == remembered.getIncarnation()
             && remembered.getStartedNs() != 0
             && own.getStartedNs() != remembered.getStartedNs();
+    // Within a run, the log may know of a later moment than the message does.
+    boolean forgot =
+        own.getIncarnation() > remembered.getIncarnation()
+            && own.hasTally()
+            && own.getTally() < remembered.getTally();
     return own.getStamp() < remembered.getStamp()
         || own.getIncarnation() < remembered.getIncarnation()
-        || repeatsRun;
+        || repeatsRun
+        || forgot;
   }
 }

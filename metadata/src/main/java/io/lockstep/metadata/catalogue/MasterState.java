@@ -88,6 +88,8 @@ public final class MasterState {
   public List<Reply> apply(KvTransaction state, LogEntry entry, long index) {
     List<Reply> replies = new ArrayList<>(entry.getOperationsCount());
     for (LogOperation operation : entry.getOperationsList()) {
+      // First, because a registration is judged by them. The leader has refused the late ones.
+      StampTable.tryNote(state, operation.getTalliesList());
       replies.add(
           operation.getSession() == 0
               ? execute(state, operation, 0, index)
@@ -253,7 +255,9 @@ public final class MasterState {
             request,
             new Stamp(operation.getWallTimeNs(), operation.getSet()));
     delegations.onPassed(state, met, request, reply);
-    return reply;
+    return StampTable.tryNote(state, request.getRefreshInodes().getTalliesList())
+        ? reply
+        : reply.toBuilder().setLateTally(true).build();
   }
 
   /** A name that exists is opened, or refused with EEXIST, as without a quota. */
@@ -322,7 +326,7 @@ public final class MasterState {
       if (!Replies.isOk(verdict)) {
         return verdict;
       }
-      StampTable.put(state, id, daemon.getMemory().getOwn());
+      StampTable.onRegistered(state, id, daemon.getMemory().getOwn());
     }
     DaemonRecord former = new Catalogue(state).daemon(id);
     if (former != null

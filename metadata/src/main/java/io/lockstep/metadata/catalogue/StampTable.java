@@ -7,6 +7,7 @@ import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.DirectoryAges;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.Tallies;
 import io.lockstep.wire.message.DaemonMemory;
 import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.DirectoryAge;
@@ -14,13 +15,18 @@ import io.lockstep.wire.message.LogStamp;
 import io.lockstep.wire.message.NoteStamps;
 import io.lockstep.wire.message.RegisterDaemonReply;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Tally;
+import java.util.List;
 import java.util.UUID;
 
 /**
  * What the log remembers of each daemon's directory, and the comparison with what a daemon
- * remembers of the log (P30). Confined to the user of its state.
+ * remembers of the log (P30, P55). Confined to the user of its state.
  */
 public record StampTable(KvReader state) {
+  /** So many tallies of one operation are looked at. */
+  private static final int TALLIES_MAX = 4096;
+
   /** The newest stamp; 0 = there was none. */
   public long number() {
     return Keys.numberOr0(state.get(Keys.of(Tables.STAMP)));
@@ -97,6 +103,35 @@ public record StampTable(KvReader state) {
       state.put(Keys.of(Tables.STAMP_TIME), Keys.numbers(nowNs / 1_000_000));
     }
     return Replies.OK;
+  }
+
+  /** Whether the log has accepted a newer run of that daemon, so that the tally cannot count. */
+  public boolean isLate(Tally tally) {
+    return tally.getDaemon().size() != 16
+        || tally.getIncarnation() < remembered(Convert.uuid(tally.getDaemon())).getIncarnation();
+  }
+
+  /** Returns false if any of the tallies comes too late. */
+  static boolean tryNote(KvTransaction state, List<Tally> tallies) {
+    StampTable table = new StampTable(state);
+    List<Tally> timely =
+        tallies.stream().limit(TALLIES_MAX).filter(tally -> !table.isLate(tally)).toList();
+    for (Tally tally : timely) {
+      UUID daemon = Convert.uuid(tally.getDaemon());
+      DirectoryAge age = table.remembered(daemon);
+      if (tally.getBatches() > age.getTally() && Tallies.isOf(tally, age)) {
+        put(state, daemon, age.toBuilder().setTally(tally.getBatches()).build());
+      }
+    }
+    return timely.size() == tallies.size();
+  }
+
+  /** A run may register again, with a message that is older than its last tally. */
+  static void onRegistered(KvTransaction state, UUID daemon, DirectoryAge own) {
+    DirectoryAge known = new StampTable(state).remembered(daemon);
+    boolean outdated =
+        own.getIncarnation() == known.getIncarnation() && own.getTally() < known.getTally();
+    put(state, daemon, outdated ? own.toBuilder().setTally(known.getTally()).build() : own);
   }
 
   /** A restored log goes on at {@code number}, which is above all that a daemon can have. */

@@ -82,6 +82,7 @@ final class Control {
       case REGISTER_DAEMON -> heartbeats.register(request.getRegisterDaemon(), then);
       case REPORT_DOWN -> heartbeats.down(request.getReportDown(), then);
       case DAEMON_HEARTBEAT -> heartbeats.heartbeat(request.getDaemonHeartbeat(), then);
+      case REPORT_TALLY -> context.logTally(request.getReportTally(), then);
       case REPORT_HEALED -> lead.sets.onHealed(request.getReportHealed(), then);
       case CREATE_VOLUME ->
           lead.volumes.create(request.getCreateVolume(), timeoutNs(request), then);

@@ -118,6 +118,9 @@ final class Heartbeats {
             .setDiskClass(context.level() < FeatureLevel.FOURTH ? "" : said.getDiskClass());
     if (said.hasMemory() && context.level() >= FeatureLevel.FOURTH) {
       record.setMemory(said.getMemory()).addAllOrderlyRuns(said.getOrderlyRunsList());
+      if (context.level() < FeatureLevel.SEVENTH) {
+        record.getMemoryBuilder().getOwnBuilder().clearTally();
+      }
     }
     lead.stamps.beforeRegistration(id);
     context.log(

@@ -51,6 +51,7 @@ final class MasterRequests {
           BodyCase.DAEMON_HEARTBEAT,
           BodyCase.REPORT_DOWN,
           BodyCase.REPORT_HEALED,
+          BodyCase.REPORT_TALLY,
           BodyCase.CREATE_VOLUME,
           BodyCase.LIST_VOLUMES,
           BodyCase.GET_VOLUME,
@@ -93,7 +94,9 @@ final class MasterRequests {
 
   /** The feature level below which the request must not reach the log (P19). */
   static int neededLevel(Request request) {
-    if (request.getAdvanceMirror().getLostBase() != 0) {
+    if (request.getAdvanceMirror().getLostBase() != 0
+        || request.hasReportTally()
+        || request.getRefreshInodes().getTalliesCount() > 0) {
       return FeatureLevel.SEVENTH;
     }
     if (request.hasSetQuota()

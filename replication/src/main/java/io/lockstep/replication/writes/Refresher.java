@@ -14,6 +14,7 @@ import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.message.Tally;
 import io.lockstep.wire.posix.AccountIds;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the sizes and times of files to the master. Nothing else in a mount does (I15).
@@ -48,6 +50,27 @@ final class Refresher {
       BooleanSupplier paused,
       List<Consumer<Boolean>> then) {}
 
+  /** The tallies of one post-op, on their way to the log. Confined to the replication agent. */
+  private static final class TallyNote {
+    final List<Tally> tallies;
+
+    /** Null until the master has answered. */
+    @Nullable Boolean logged;
+
+    /** Null until the master has the sizes of the post-op. */
+    @Nullable Consumer<Boolean> then;
+
+    TallyNote(List<Tally> tallies) {
+      this.tallies = tallies;
+    }
+
+    void maybeEnd() {
+      if (logged != null && then != null) {
+        then.accept(logged);
+      }
+    }
+  }
+
   private final MountSession session;
   private final OwnershipEnds ownershipEnds = new OwnershipEnds();
   private final ClosedInodes closed = new ClosedInodes();
@@ -56,6 +79,9 @@ final class Refresher {
 
   /** The files that are in a message, each with what waits for the answer. */
   private final Map<WriteCycles, List<Runnable>> underWay = new HashMap<>();
+
+  /** At most one for each set. They go with the next message. */
+  private final List<TallyNote> unsentNotes = new ArrayList<>();
 
   /** Reports gather while a batch is under way. */
   private boolean inFlight;
@@ -96,6 +122,31 @@ final class Refresher {
         };
     files.forEach(file -> wanted.computeIfAbsent(file, f -> new ArrayList<>()).add(onEach));
     pump();
+  }
+
+  /**
+   * The same, but {@code then} gets true only when the log also remembers the tallies (P55). They
+   * need a message of their own only if the master has all sizes and times already.
+   */
+  void refresh(List<WriteCycles> files, List<Tally> tallies, Consumer<Boolean> then) {
+    if (tallies.isEmpty()) {
+      refresh(files, then);
+      return;
+    }
+    TallyNote note = new TallyNote(tallies);
+    unsentNotes.add(note);
+    refresh(
+        files,
+        told -> {
+          if (told) {
+            note.then = then;
+            note.maybeEnd();
+            pump();
+          } else {
+            unsentNotes.remove(note);
+            then.accept(false);
+          }
+        });
   }
 
   /**
@@ -187,21 +238,33 @@ final class Refresher {
                 then));
       }
     }
-    if (!batch.isEmpty()) {
-      inFlight = true;
-      session.counters().add(Counters.Phase.REFRESHES);
-      send(
-          batch.stream().map(Sent::file).toList(),
-          Request.newBuilder().setRefreshInodes(body),
-          report,
-          reply -> false,
-          reply -> {
-            takeAccounts(batch, reply.getFileAccounts().getItemsList());
-            onRefreshed(batch, Replies.isOk(reply));
-          });
+    if (!batch.isEmpty() || unsentNotes.stream().anyMatch(note -> note.then != null)) {
+      sendBatch(batch, body, report);
     }
     // Last, because they may ask for further reports.
     answers.forEach(Runnable::run);
+  }
+
+  private void sendBatch(
+      List<Sent> batch, RefreshInodes.Builder body, ReportedGrowth.Report report) {
+    List<TallyNote> notes = List.copyOf(unsentNotes);
+    unsentNotes.clear();
+    notes.forEach(note -> body.addAllTallies(note.tallies));
+    inFlight = true;
+    session.counters().add(Counters.Phase.REFRESHES);
+    send(
+        batch.stream().map(Sent::file).toList(),
+        Request.newBuilder().setRefreshInodes(body),
+        report,
+        reply -> false,
+        reply -> {
+          takeAccounts(batch, reply.getFileAccounts().getItemsList());
+          for (TallyNote note : notes) {
+            note.logged = Replies.isOk(reply) && !reply.getLateTally();
+            note.maybeEnd();
+          }
+          onRefreshed(batch, Replies.isOk(reply));
+        });
   }
 
   private static void takeAccounts(List<Sent> batch, List<FileAccounts.Item> items) {

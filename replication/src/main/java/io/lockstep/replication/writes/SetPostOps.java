@@ -16,6 +16,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.message.SyncObjectsReply;
+import io.lockstep.wire.message.Tally;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -124,8 +125,8 @@ final class SetPostOps {
     return true;
   }
 
-  private void refresh() {
-    refresher.refresh(batch.stream().map(Item::cycles).toList(), this::onRefreshed);
+  private void refresh(List<Tally> tallies) {
+    refresher.refresh(batch.stream().map(Item::cycles).toList(), tallies, this::onRefreshed);
   }
 
   /**
@@ -171,7 +172,7 @@ final class SetPostOps {
               cycles.learnAllocated(states.get(i), allocated);
             }
           }
-          refresh();
+          refresh(List.copyOf(sync.tallies));
         });
   }
 
@@ -183,6 +184,7 @@ final class SetPostOps {
     private final List<Long> inodes;
     private final Map<Long, SyncObjectsReply.Allocated> allocated = new HashMap<>();
     private final Set<Long> skipped = new HashSet<>();
+    private final List<Tally> tallies = new ArrayList<>();
 
     Sync(long set, List<Long> inodes) {
       this.set = set;
@@ -203,6 +205,9 @@ final class SetPostOps {
 
     @Override
     public void onReply(Reply reply) {
+      if (reply.hasTally()) {
+        tallies.add(reply.getTally());
+      }
       skipped.addAll(reply.getSyncObjects().getSkippedList());
       reply
           .getSyncObjects()

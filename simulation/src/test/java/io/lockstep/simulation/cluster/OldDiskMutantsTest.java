@@ -54,7 +54,8 @@ class OldDiskMutantsTest {
 
   private static Consumer<OldDiskTest> scene(Mutant mutant) {
     return switch (mutant) {
-      case IGNORES_STAMP, KEEPS_MEMBER_WHOLE, KEEPS_DELETED_OBJECTS ->
+      case IGNORES_STAMP -> OldDiskTest::oldCopyIsKnownAtTheSixthLevel;
+      case KEEPS_MEMBER_WHOLE, KEEPS_DELETED_OBJECTS ->
           OldDiskTest::oldCopyIsHealedInFullEachTimeThatItReturns;
       case HIDES_HALF_HEALED_FILE -> OldDiskTest::acceptedCopyNamesTheFileWhoseHealHadNotEnded;
       case ACCEPTS_ANY_COPY -> OldDiskTest::olderCopyThanTheAcceptedOneNeedsAnotherOrder;

@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.simulation.world.SimNetwork;
@@ -47,6 +48,19 @@ class OldDiskTest {
         assertThat(it.objects(1, "quarantine")).containsExactly("deleted");
       }
       assertThat(it.events()).contains("disk-rolled-back");
+    }
+  }
+
+  /** Without tallies (P55), only the stamp can tell. */
+  @Test
+  void oldCopyIsKnownAtTheSixthLevel() {
+    try (RollbackCase it =
+        new RollbackCase(3, Variants.production().withFirstLevel(FeatureLevel.SIXTH))) {
+      it.startFrom(1, copyAndGoOn(it));
+      it.awaitWhole();
+
+      assertThat(it.objects(1, "replicas")).containsExactly("made", "newer");
+      assertThat(it.storage(1).disk().rowKeys()).as("a tally").noneMatch(key -> key[0] == 'Z');
     }
   }
 
@@ -363,9 +377,11 @@ class OldDiskTest {
     }
   }
 
+  /** At a higher level, the tally would give the old copy away (P55). */
   @Test
   void replicaIsRebuiltOnRequestUnlessItIsTheLast() {
-    try (RollbackCase it = new RollbackCase(2)) {
+    try (RollbackCase it =
+        new RollbackCase(2, Variants.production().withFirstLevel(FeatureLevel.SIXTH))) {
       for (int round = 0; round < 2; round++) {
         it.write("file", "wrong");
         it.pass(8);

@@ -172,10 +172,14 @@ class OrderlyStopTest {
     }
   }
 
-  /** The copy is too young for its stamp to show that, and repeats the number of the true run. */
+  /**
+   * The copy is too young for its stamp to show that, has no tally, and repeats the number of the
+   * true run.
+   */
   @Test
   void oldCopyDoesNotSpeakForTheTrueRun() {
-    try (UnsyncedCase c = new UnsyncedCase(1)) {
+    try (UnsyncedCase c =
+        new UnsyncedCase(1, Variants.production().withFirstLevel(FeatureLevel.SIXTH))) {
       c.stopAll();
       SimDisk.Image copy = c.storage(0).disk().image(true);
       c.startAll();

@@ -60,14 +60,19 @@ final class RollbackCase implements AutoCloseable {
     return latest;
   }
 
-  /** The disk keeps the files that tell its age. */
   void startUnnoticedFrom(int number, SimDisk.Image copy) {
-    SimDisk disk = storage(number).disk();
+    rollBackUnstamped(storage(number), copy);
+    storage(number).start();
+  }
+
+  /** The disk keeps its stamp and incarnation, as if no new stamp had come since the copy. */
+  static void rollBackUnstamped(StorageNode node, SimDisk.Image copy) {
+    SimDisk disk = node.disk();
     Map<Path, byte[]> kept =
         Stream.of("stamp", "incarnation")
             .map(disk.root()::resolve)
             .collect(Collectors.toMap(file -> file, file -> disk.peek(file, 4096)));
-    storage(number).rollBack(copy);
+    node.rollBack(copy);
     try {
       for (Map.Entry<Path, byte[]> file : kept.entrySet()) {
         DurableFiles.replace(file.getKey(), file.getValue());
@@ -75,7 +80,6 @@ final class RollbackCase implements AutoCloseable {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    storage(number).start();
   }
 
   void pass(int seconds) {

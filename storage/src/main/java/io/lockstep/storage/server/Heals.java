@@ -9,6 +9,7 @@ import io.lockstep.storage.server.repair.HealPacer;
 import io.lockstep.storage.server.repair.HealRunner;
 import io.lockstep.storage.server.replicas.ConfigKeeper;
 import io.lockstep.storage.server.replicas.MasterLink;
+import io.lockstep.storage.server.replicas.TallyReports;
 import java.util.HashMap;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -20,6 +21,7 @@ final class Heals {
 
   private final DaemonContext context;
   private final MasterLink master;
+  private final TallyReports tallies;
   private final ConfigKeeper configs;
   private final Listings listings;
   private final ReplicaKeeper replicas;
@@ -29,11 +31,13 @@ final class Heals {
   Heals(
       DaemonContext context,
       MasterLink master,
+      TallyReports tallies,
       ConfigKeeper configs,
       Listings listings,
       ReplicaKeeper replicas) {
     this.context = context;
     this.master = master;
+    this.tallies = tallies;
     this.configs = configs;
     this.listings = listings;
     this.replicas = replicas;
@@ -69,7 +73,7 @@ final class Heals {
       replicas.onRebuild(replica);
     }
     HealRunner runner =
-        new HealRunner(context, master, configs, listings, pacer, replica, compared);
+        new HealRunner(context, master, tallies, configs, listings, pacer, replica, compared);
     heals.put(set, runner);
     runner.start();
   }

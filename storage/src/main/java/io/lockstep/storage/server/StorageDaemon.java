@@ -29,6 +29,7 @@ import io.lockstep.storage.server.replicas.Registration;
 import io.lockstep.storage.server.replicas.RememberedRevocations;
 import io.lockstep.storage.server.replicas.SpaceGauge;
 import io.lockstep.storage.server.replicas.StampKeeper;
+import io.lockstep.storage.server.replicas.TallyReports;
 import io.lockstep.storage.store.DamageNote;
 import io.lockstep.storage.store.DamagedDatabase;
 import io.lockstep.storage.store.InlineRows;
@@ -50,6 +51,7 @@ import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.StagedWrite;
 import io.lockstep.wire.WriteBundle;
+import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.AdoptConfig;
 import io.lockstep.wire.message.CallBack;
 import io.lockstep.wire.message.FlushSample;
@@ -138,7 +140,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.staleMarks = new StaleMarks(context);
     this.census = new Census(context);
     this.backups = new BackupKeeper(context);
-    this.heals = new Heals(context, master, configs, listings, replicas);
+    this.heals =
+        new Heals(context, master, new TallyReports(master, stamps), configs, listings, replicas);
     this.scrubber = new Scrubber(context, listings);
     context.layers().trash().runOn(context::onIo);
     LayerSweeper sweeper = new LayerSweeper(context);
@@ -465,7 +468,8 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       case ADOPT_CONFIG ->
           control(payload, responder, () -> adopt(request.getAdoptConfig(), responder));
       case CALL_BACK -> callBack(request.getCallBack(), request.getPadding(), payload, responder);
-      case ENSURE_REPLICA -> control(payload, responder, () -> ensure(request, responder));
+      case ENSURE_REPLICA ->
+          control(payload, responder, () -> ensure(request, stamps.withTally(responder)));
       case DELETE_REPLICA ->
           control(
               payload,
@@ -495,10 +499,23 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       case WRITE_OBJECTS -> WriteBundle.unpack(request, payload, responder, this::serve);
       case WRITE_STAGED -> serveStaged(request, payload, responder);
       // The leader converts the mtimes in these answers to its own clock (P27).
-      case SEAL_OBJECT, SETTLE_OBJECT, LIST_OBJECTS ->
-          serve(request, payload, new DatedResponder(responder, clock()));
+      case LIST_OBJECTS -> serve(request, payload, new DatedResponder(responder, clock()));
+      case SEAL_OBJECT, SETTLE_OBJECT ->
+          serve(request, payload, new DatedResponder(stamps.withTally(responder), clock()));
+      case CLONE_OBJECT, COPY_OBJECTS, DELETE_OBJECTS ->
+          serve(request, payload, stamps.withTally(responder));
+      case SYNC_OBJECTS ->
+          serve(
+              request,
+              payload,
+              isOfFsync(request, responder) ? responder : stamps.withTally(responder));
       default -> serve(request, payload, responder);
     }
+  }
+
+  /** Of the syncs of a mount, only those of post-ops ask for the allocated bytes. */
+  private static boolean isOfFsync(Request sync, Responder responder) {
+    return responder.peer().role() == Role.CLIENT && !sync.getSyncObjects().getAllocated();
   }
 
   private void control(Payload payload, Responder responder, Runnable step) {

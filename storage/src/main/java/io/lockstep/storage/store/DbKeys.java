@@ -31,6 +31,7 @@ import java.util.List;
  * 'X' u64 set  u64 inode  u8 kind  u32 group       which versions of 'S' or 'B' it has (RowPage)
  * 'V' u64 version  u32 group                       a version of a row 'S' or 'B'
  * 'G' origin  u64 number  u8 kind  u32 group       versions that an object has dropped (RowPage)
+ * 'Z' u64 counter                                  u64: synced batches (BatchTally); level 7
  * 'W'                                              never stored: deleted to have the log synced
  * </pre>
  *
@@ -59,6 +60,7 @@ final class DbKeys {
   static final byte PAGE = 'X';
   static final byte VERSION = 'V';
   static final byte DROPPED = 'G';
+  static final byte TALLY = 'Z';
   static final byte NOTHING = 'W';
 
   /** The kinds of rows that objects have and never share. */

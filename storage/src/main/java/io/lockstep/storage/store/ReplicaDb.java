@@ -36,6 +36,7 @@ public final class ReplicaDb implements AutoCloseable {
 
   private final RowStore store;
   private final SharedRows rows;
+  private final BatchTally tally = new BatchTally();
   private volatile @Nullable String failure;
 
   /** Opens the store in RocksDB. */
@@ -46,6 +47,15 @@ public final class ReplicaDb implements AutoCloseable {
   public ReplicaDb(RowStore rows) {
     this.store = rows;
     this.rows = new SharedRows(rows);
+  }
+
+  /** Reads the tally. Called once, before the agents run. */
+  public void openTally() throws IOException, Outcome {
+    tally.open(rows);
+  }
+
+  public BatchTally tally() {
+    return tally;
   }
 
   SharedRows sharedRows() {
@@ -84,7 +94,11 @@ public final class ReplicaDb implements AutoCloseable {
   private void write(DbBatch batch, boolean sync) throws IOException {
     checkUsable();
     try {
-      rows.write(batch.rows(), sync);
+      if (sync) {
+        tally.writeSynced(rows, batch.rows());
+      } else {
+        rows.write(batch.rows(), /* sync= */ false);
+      }
     } catch (IOException e) {
       failure = e.getMessage();
       throw e;
@@ -395,6 +409,11 @@ public final class ReplicaDb implements AutoCloseable {
   /** Whether this run has left the database closed, because it is damaged (P36). */
   public boolean isUnopened() {
     return store instanceof NoRows;
+  }
+
+  /** See {@link RowStore#isTakenAsItIs}. */
+  public boolean isTakenAsItIs() {
+    return store.isTakenAsItIs();
   }
 
   /** See {@link RowStore#scrub}. */

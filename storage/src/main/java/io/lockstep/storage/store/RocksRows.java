@@ -276,6 +276,11 @@ public final class RocksRows implements RowStore {
   }
 
   @Override
+  public boolean isTakenAsItIs() {
+    return synced.wasDeleted();
+  }
+
+  @Override
   public void scrub() {
     watch.suspect("");
   }

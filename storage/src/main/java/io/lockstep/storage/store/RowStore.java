@@ -54,6 +54,11 @@ public interface RowStore extends AutoCloseable {
     return "";
   }
 
+  /** Whether an operator has told this run to do without the changes that the store has lost. */
+  default boolean isTakenAsItIs() {
+    return false;
+  }
+
   /** Begins to check all files, in the background. */
   default void scrub() {}
 

@@ -32,10 +32,17 @@ final class SyncedSequence implements Closeable {
   private static final int VERSION = 1;
 
   private final FileChannel file;
+  private final boolean deleted;
   private volatile boolean unsynced;
 
-  private SyncedSequence(FileChannel file) {
+  private SyncedSequence(FileChannel file, boolean deleted) {
     this.file = file;
+    this.deleted = deleted;
+  }
+
+  /** Whether the database had changes, but no such file: {@link #lost} advises to delete it. */
+  boolean wasDeleted() {
+    return deleted;
   }
 
   /**
@@ -49,10 +56,11 @@ final class SyncedSequence implements Closeable {
     if (recovered < synced.orElse(0)) {
       throw lost(directory, recovered, synced.orElse(0));
     }
+    boolean deleted = recovered > 0 && !Files.exists(path);
     if (synced.orElse(0) == 0) {
       DurableFiles.replace(path, encode(0));
     }
-    return new SyncedSequence(FileChannel.open(path, StandardOpenOption.WRITE));
+    return new SyncedSequence(FileChannel.open(path, StandardOpenOption.WRITE), deleted);
   }
 
   static DamagedDatabase lost(Path directory, long found, Object synced) {

@@ -362,6 +362,7 @@ final class TestCluster implements AutoCloseable {
                 .build());
       }
       case GET_SET_CONFIGS -> responder.reply(configs());
+      case REPORT_TALLY -> responder.ok();
       case REPORT_HEALED -> {
         if (request.getReportHealed().getEpoch() != config().getEpoch()) {
           responder.fail(ErrorCode.CONFLICT, "epoch is " + config().getEpoch());

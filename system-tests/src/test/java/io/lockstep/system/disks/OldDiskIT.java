@@ -38,6 +38,25 @@ class OldDiskIT {
     cluster.startStorage(number);
   }
 
+  /** The disk keeps its stamp, as if the writes had taken no time (P55). */
+  private static void forgetLastWrites(TestCluster cluster, Path mount) throws Exception {
+    String role = TestCluster.storage(2);
+    cluster.awaitRest();
+    copyAside(cluster, role);
+    writeAll(mount, "changed", "newest");
+    cluster.awaitRest();
+
+    cluster.kill(role);
+    TestCluster.shell(
+        "cp \"$1\"/stamp \"$1.old\" && rm -r \"$1\" && mv \"$1.old\" \"$1\"",
+        cluster.directory().data(role));
+    cluster.startStorage(2);
+    cluster.ready(role);
+
+    awaitEqual(cluster);
+    assertAll(mount, "changed", "newest");
+  }
+
   private static void writeAll(Path mount, String name, String text) throws IOException {
     for (int i = 0; i < FILES; i++) {
       Files.writeString(
@@ -85,6 +104,8 @@ class OldDiskIT {
       assertThat(cluster.ask("storage", "quarantine").out()).contains("do not have this object");
       TestCluster.shell(
           "grep -rqx deleted \"$1\"/quarantine", cluster.directory().data(TestCluster.storage(3)));
+
+      forgetLastWrites(cluster, mount);
 
       Path first = cluster.directory().data(TestCluster.storage(1));
       Await.until(

@@ -110,7 +110,7 @@ public final class Permissions {
           MASTER;
 
       // storage daemons to the master
-      case REGISTER_DAEMON, DAEMON_HEARTBEAT, REPORT_HEALED, REPORT_DOWN -> STORAGE;
+      case REGISTER_DAEMON, DAEMON_HEARTBEAT, REPORT_HEALED, REPORT_TALLY, REPORT_DOWN -> STORAGE;
 
       // commands to the master
       case CREATE_VOLUME,

@@ -11,6 +11,7 @@ import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.catalogue.EventTable;
 import io.lockstep.metadata.catalogue.RestorePhase;
+import io.lockstep.metadata.catalogue.StampTable;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.raft.GroupCommit;
@@ -21,9 +22,11 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.Stalls;
 import io.lockstep.wire.message.ChangeSet;
 import io.lockstep.wire.message.LogOperation;
+import io.lockstep.wire.message.NoteStamps;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetRecord;
+import io.lockstep.wire.message.Tally;
 import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -52,6 +55,7 @@ public final class MasterContext {
   private final PeerDirectory peers;
   private final Function<UUID, String> addresses;
   private final Stalls stalls = new Stalls();
+  private final HeardTallies tallies = new HeardTallies();
 
   /** Each refuses one caller that still waits. */
   private final Set<Runnable> refusals = new LinkedHashSet<>();
@@ -151,7 +155,41 @@ public final class MasterContext {
       ChangeSet change = operation.getChangeSet();
       RestorePhase.checkStep(set(change.getConfig().getSet()), change);
     }
-    commit.submit(operation, reply -> enter(() -> then.accept(reply)));
+    tallies.onProposing(operation);
+    commit.submit(
+        operation,
+        reply ->
+            enter(() -> {
+              tallies.onAnswered(operation, Replies.isOk(reply));
+              then.accept(reply);
+            }));
+  }
+
+  /** Logs the tally that a daemon reports of itself (P55). */
+  public void logTally(Tally tally, Consumer<Reply> then) {
+    Reply heard = hear(Reply.newBuilder().setTally(tally).build());
+    if (Replies.isOk(heard)) {
+      log(LogOperation.newBuilder().setNoteStamps(NoteStamps.getDefaultInstance()), then);
+    } else {
+      then.accept(heard);
+    }
+  }
+
+  /**
+   * Takes the tally of a daemon's answer. If that daemon has started again, the answer counts as
+   * lost: the log has judged the new run without it, and the disk may have forgotten this (P55).
+   */
+  private Reply hear(Reply reply) {
+    if (!reply.hasTally() || level() < FeatureLevel.SEVENTH) {
+      return reply;
+    }
+    Tally tally = reply.getTally();
+    if (tallies.isOvertaken(tally)
+        || Boolean.TRUE.equals(read(rows -> new StampTable(rows).isLate(tally)))) {
+      return Replies.failure(ErrorCode.DISCONNECTED, "the daemon has started again");
+    }
+    tallies.onHeard(tally);
+    return reply;
   }
 
   /** By any thread. Submits an operation of a session. {@code done} runs on any thread. */
@@ -244,7 +282,7 @@ public final class MasterContext {
             (reply, payload) -> {
               payload.release();
               long arrivedNs = wallTimeNs();
-              enter(() -> then.accept(MemberTimes.convert(reply, sentNs, arrivedNs)));
+              enter(() -> then.accept(MemberTimes.convert(hear(reply), sentNs, arrivedNs)));
             });
   }
 

@@ -5,6 +5,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
+import io.lockstep.core.Range;
+import io.lockstep.core.RangeSet;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
@@ -275,7 +277,7 @@ final class ObjectSettling {
   /**
    * Chooses the RW member that the others copy from: a complete copy before a half repaired or
    * damaged one, and a lost one last, then the shortest copy on a full disk, then the middle length
-   * if a vote follows, then the newest dirty mark, then the longest copy.
+   * if a vote follows, then the newest dirty mark, then the widest one, then the longest copy.
    */
   private Member source() {
     return members.stream()
@@ -288,6 +290,7 @@ final class ObjectSettling {
                 .thenComparing(this::hasVotedLength)
                 .thenComparing(this::dirtyToken)
                 .thenComparingLong(member -> states.get(member.id()).getDirtyCycle())
+                .thenComparingLong(this::coveredResidues)
                 .thenComparingLong(member -> states.get(member.id()).getSize()))
         .orElse(members.get(0));
   }
@@ -307,7 +310,8 @@ final class ObjectSettling {
 
   /**
    * A power cut may have undone a truncation on some copies. The majority that decides the blocks
-   * must also decide the length (P37).
+   * must also decide the length (P37). So it must for a copy that has kept its mark, and forgotten
+   * all the bytes under it (P55).
    */
   private boolean hasVotedLength(Member member) {
     List<ObjectState> whole =
@@ -317,8 +321,25 @@ final class ObjectSettling {
             .filter(state -> !state.getHalfRepaired())
             .sorted(Comparator.comparingLong(ObjectState::getSize))
             .toList();
-    return whole.stream().anyMatch(ObjectState::getDoubted)
+    return whole.stream().anyMatch(state -> state.getDoubted() || state.hasResidue())
         && states.get(member.id()).getSize() == whole.get(whole.size() / 2).getSize();
+  }
+
+  /**
+   * Counts the copies whose marked regions this one has marked, too. A source is outvoted only in
+   * its own regions, and a disk may have forgotten that its mark has widened (P55).
+   */
+  private long coveredResidues(Member member) {
+    RangeSet own = RangeSet.of(residue(states.get(member.id())));
+    return states.values().stream()
+        .filter(other -> residue(other).stream().allMatch(range -> own.gaps(range).isEmpty()))
+        .count();
+  }
+
+  private static List<Range> residue(ObjectState state) {
+    return state.getResidue().getMarkedList().stream()
+        .map(range -> new Range(range.getOffset(), range.getEnd()))
+        .toList();
   }
 
   private Token dirtyToken(Member member) {

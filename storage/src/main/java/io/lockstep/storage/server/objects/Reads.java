@@ -265,6 +265,7 @@ public final class Reads {
                         .setLost(object.marks().copy().isUntrusted())
                         .setDoubted(!new Doubts(object).within(Range.ALL).isEmpty())
                         .setDiskFull(agent.space().isFull(agent.nowNs()));
+                    maybeTellResidue(object, sealed.getObjectStateBuilder());
                     reply(sealed.build());
                   } else {
                     onFailed(code, message);
@@ -272,5 +273,14 @@ public final class Reads {
                 });
       }
     };
+  }
+
+  private static void maybeTellResidue(StoredObject object, ObjectState.Builder state) {
+    if (object.repair().hasResidue()) {
+      ObjectState.Residue.Builder residue = state.getResidueBuilder();
+      for (Range range : object.marks().regions().unsettled().ranges()) {
+        residue.addMarkedBuilder().setOffset(range.offset()).setEnd(range.end());
+      }
+    }
   }
 }

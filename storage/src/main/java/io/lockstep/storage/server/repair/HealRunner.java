@@ -18,6 +18,7 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.replicas.ConfigKeeper;
 import io.lockstep.storage.server.replicas.MasterLink;
+import io.lockstep.storage.server.replicas.TallyReports;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ListMarks;
@@ -35,6 +36,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,6 +50,7 @@ public final class HealRunner implements RepairSteps.Machine {
 
   private final DaemonContext context;
   private final MasterLink master;
+  private final TallyReports tallies;
   private final ConfigKeeper configs;
   private final Listings listings;
   private final Replica replica;
@@ -68,6 +71,7 @@ public final class HealRunner implements RepairSteps.Machine {
   public HealRunner(
       DaemonContext context,
       MasterLink master,
+      TallyReports tallies,
       ConfigKeeper configs,
       Listings listings,
       HealPacer pacer,
@@ -75,6 +79,7 @@ public final class HealRunner implements RepairSteps.Machine {
       long compared) {
     this.context = context;
     this.master = master;
+    this.tallies = tallies;
     this.configs = configs;
     this.listings = listings;
     this.replica = replica;
@@ -153,7 +158,9 @@ public final class HealRunner implements RepairSteps.Machine {
         case HealEffect.ListSource list -> listSource(list);
         case HealEffect.ListOwn list -> listOwn(list);
         case HealEffect.Compared compared -> onCompared(compared.inode());
-        case HealEffect.Report _ -> report();
+        case HealEffect.Report _ -> afterTally(this::report, code -> run(healer.onReported(code)));
+        case HealEffect.ClearPendingAt clear ->
+            afterTally(() -> steps.run(clear), code -> onDone(clear.task(), code));
         case HealEffect.Pause pause ->
             context
                 .control()
@@ -183,6 +190,11 @@ public final class HealRunner implements RepairSteps.Machine {
         }
       }
     }
+  }
+
+  /** If the disk forgets a repair that no mark names any more, only the log can tell (P55). */
+  private void afterTally(Runnable step, Consumer<ErrorCode> onFailed) {
+    tallies.report(code -> ifRunning(code.isOk() ? step : () -> onFailed.accept(code)));
   }
 
   private void onReached(long inode, long offset) {

@@ -280,6 +280,7 @@ public final class Registration {
       }
       levelFailed = true;
     }
+    stamps.onAccepted();
   }
 
   private void onRefused(ErrorCode code, String message) {

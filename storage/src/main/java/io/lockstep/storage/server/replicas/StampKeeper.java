@@ -9,6 +9,10 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.DamagedDatabase;
 import io.lockstep.storage.store.StampFile;
+import io.lockstep.wire.Convert;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.Responder;
+import io.lockstep.wire.Tallies;
 import io.lockstep.wire.message.DaemonMemory;
 import io.lockstep.wire.message.DirectoryAge;
 import io.lockstep.wire.message.LogStamp;
@@ -16,6 +20,7 @@ import io.lockstep.wire.message.RegisterDaemonReply;
 import io.lockstep.wire.message.ReplicaHistory;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.message.StoredStamp;
+import io.lockstep.wire.message.Tally;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -23,14 +28,16 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores the stamps that the leader sends, and tells what this daemon remembers (P30). It claims a
- * stamp only when that is durable. Confined to the control agent.
+ * Stores the stamps that the leader sends, and tells what this daemon remembers (P30, P55). It
+ * claims a stamp only when that is durable. Confined to the control agent, but for what says
+ * otherwise.
  */
 public final class StampKeeper {
   private static final Logger LOG = LoggerFactory.getLogger(StampKeeper.class);
@@ -38,7 +45,7 @@ public final class StampKeeper {
   private final DaemonContext context;
   private final StampFile file;
   private final long startedNs;
-  private StoredStamp stored = StoredStamp.getDefaultInstance();
+  private volatile StoredStamp stored = StoredStamp.getDefaultInstance();
   private volatile LogStamp heard = LogStamp.getDefaultInstance();
   private boolean storing;
   private boolean failing;
@@ -53,6 +60,9 @@ public final class StampKeeper {
   public void open() throws IOException, Outcome {
     stored = file.read();
     heard = stored.getLog();
+    if (!context.db().isUnopened()) {
+      context.db().openTally();
+    }
     // The record of a replica is removed only after its directory.
     if (!context.db().isUnopened()
         && context.db().records().isEmpty()
@@ -73,11 +83,41 @@ public final class StampKeeper {
     if (context.db().isUnopened()) {
       return DirectoryAge.getDefaultInstance();
     }
-    return DirectoryAge.newBuilder()
-        .setStamp(stored.getLog().getNumber())
-        .setIncarnation(context.data().incarnation())
-        .setStartedNs(startedNs)
-        .build();
+    DirectoryAge.Builder age =
+        DirectoryAge.newBuilder()
+            .setStamp(stored.getLog().getNumber())
+            .setIncarnation(context.data().incarnation())
+            .setStartedNs(startedNs);
+    boolean known = context.db().tally().isCounting() || !context.db().isTakenAsItIs();
+    if (known && context.data().level() >= FeatureLevel.SEVENTH) {
+      age.setTally(stored.getPardonedBatches() + context.db().tally().batches());
+    }
+    return age.build();
+  }
+
+  /** The master has accepted this run, or its heartbeat. */
+  void onAccepted() {
+    if (context.data().level() >= FeatureLevel.SEVENTH) {
+      context.db().tally().start();
+    }
+  }
+
+  /** Covers all that is durable by now. Empty below feature level 7. Any thread may ask. */
+  public Optional<Tally> tally() {
+    return context.db().tally().isCounting()
+        ? Optional.of(Tallies.of(Convert.message(context.data().daemon()), age()))
+        : Optional.empty();
+  }
+
+  /** Adds the tally to an answer that confirms something. Any thread may use the result. */
+  public Responder withTally(Responder responder) {
+    return responder.through((reply, payload) ->
+        responder.reply(
+            tally()
+                .filter(_ -> Replies.isOk(reply))
+                .map(tally -> reply.toBuilder().setTally(tally).build())
+                .orElse(reply),
+            payload));
   }
 
   DaemonMemory memory() {
@@ -113,6 +153,8 @@ public final class StampKeeper {
     StoredStamp next =
         (context.db().isUnopened() ? StoredStamp.newBuilder() : stored.toBuilder())
             .setLog(reply.getPardon())
+            .setPardonedBatches(
+                Math.max(0, reply.getRemembered().getTally() - context.db().tally().batches()))
             .build();
     file.write(next);
     stored = next;
@@ -144,7 +186,8 @@ public final class StampKeeper {
   private StoredStamp withReplicas(LogStamp stamp, List<SetEpoch> epochs) {
     Map<Long, Long> told = new HashMap<>();
     epochs.forEach(each -> told.put(each.getSet(), each.getEpoch()));
-    StoredStamp.Builder next = StoredStamp.newBuilder().setLog(stamp);
+    StoredStamp.Builder next =
+        StoredStamp.newBuilder().setLog(stamp).setPardonedBatches(stored.getPardonedBatches());
     ReplicaHistory.Builder present = ReplicaHistory.newBuilder();
     present.getLogBuilder().setLineage(stamp.getLineage()).setApplied(stamp.getIndex());
     Set<Long> others = new HashSet<>();
