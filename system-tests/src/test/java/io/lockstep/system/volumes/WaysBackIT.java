@@ -45,7 +45,6 @@ class WaysBackIT extends ClusterCase {
     script(top, "echo new >changed; rm removed; echo new >added; echo new >more");
     cluster.stop("photos");
 
-    refusesARevertThatCannotBeUndone();
     Said reverted = succeeds("snapshot", "revert", "photos", "monday");
     assertThat(reverted.out()).isEqualTo("reverted photos to snapshot monday\n");
     // The root directory has changed, too.
@@ -107,19 +106,24 @@ class WaysBackIT extends ClusterCase {
     deleteVolume("third");
   }
 
-  /** While its disks are away, a volume gets no snapshot. */
-  private static void refusesARevertThatCannotBeUndone() throws Exception {
-    for (int number = 1; number <= DISKS; number++) {
-      cluster.stop(TestCluster.storage(number));
-    }
-    Await.until("the set is closed", () -> cluster.ask("doctor").out().contains("is closed"));
-    Said refused = cluster.ask("snapshot", "revert", "photos", "monday");
-    assertThat(refused.exitCode()).isEqualTo(1);
-    assertThat(refused.err()).contains("no snapshot of the present state", "add --force");
-    for (int number = 1; number <= DISKS; number++) {
-      cluster.startStorage(number);
+  @Test
+  void scriptDoesNotRevertWithoutAWayBack() throws Exception {
+    succeeds("volume", "create", "closed", "--replicas=" + DISKS, "--min-replicas=" + DISKS);
+    succeeds("snapshot", "create", "closed", "monday");
+    // A set that waits for its second disk gets no snapshot.
+    cluster.kill(TestCluster.storage(1));
+    cluster.kill(TestCluster.storage(2));
+    cluster.startStorage(1);
+    try {
+      Await.until("the set is closed", () -> cluster.ask("doctor").out().contains("is closed"));
+      Said refused = cluster.ask("snapshot", "revert", "closed", "monday");
+      assertThat(refused.exitCode()).isEqualTo(1);
+      assertThat(refused.err()).contains("no snapshot of the present state", "add --force");
+    } finally {
+      cluster.startStorage(2);
     }
     cluster.awaitRest();
+    deleteVolume("closed");
   }
 
   /** Waits for the end of a deletion that is final. */
