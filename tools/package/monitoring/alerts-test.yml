@@ -111,6 +111,16 @@ tests:
             exp_annotations: {summary: "A backup of volume v has failed or is overdue"}
   - interval: 1m
     input_series:
+      - {series: 'lockstep_metadata_backup_overdue', values: 0x10 1x30}
+    alert_rule_test:
+      - {alertname: LockstepMetadataBackupOverdue, eval_time: 10m}
+      - alertname: LockstepMetadataBackupOverdue
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "The automatic metadata backup is overdue"}
+  - interval: 1m
+    input_series:
       - {series: 'lockstep_mirror_lag_seconds{volume="v"}', values: 0+60x30}
       - {series: 'lockstep_mirror_late{volume="v"}', values: 0x15 1x14}
       - {series: 'lockstep_mirror_differs{volume="v"}', values: 0x15 1x14}

@@ -56,6 +56,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "A backup of volume {{ $labels.volume }} has failed or is overdue"}
+      - alert: LockstepMetadataBackupOverdue
+        expr: max(lockstep_metadata_backup_overdue) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The automatic metadata backup is overdue"}
       - alert: LockstepMirrorLate
         expr: max by (volume) (lockstep_mirror_lag_seconds and lockstep_mirror_late == 1)
         for: 1m

@@ -16,6 +16,8 @@ class NoInodesTest extends BehindCase {
   @CsvSource({"30, 30, 30", "29, 30, 31", "30, 30, 500"})
   void closedFilesKeepTheirBytesAndDeletingHelps(int one, int two, int three) {
     start(BehindRules.PRODUCTION);
+    // The first automatic backup takes inodes, too.
+    pass(4);
     leaveInodes(RESERVE + one, RESERVE + two, RESERVE + three);
     pass(4);
     assertFreeInodes(one);

@@ -21,7 +21,7 @@
  * DIR/replicas/SET/layers/FAMILY/LAYER     a former head, whose blocks several objects may share;
  *                                          the replica of a clone has hard links to such files
  * DIR/replicas/.gone-NAME    a replica or a large file that is being deleted
- * DIR/metadata-backups/      the master's automatic backups: see BackupShelf
+ * DIR/metadata-backups/      the master's automatic backups: see BackupDirectory
  * DIR/quarantine/            what a scan or verify removed, each with a file that says why
  * </pre>
  *

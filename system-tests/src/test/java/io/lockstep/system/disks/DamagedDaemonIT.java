@@ -52,6 +52,7 @@ class DamagedDaemonIT {
               "incarnation",
               "lock",
               "masters",
+              "metadata-backups",
               "quarantine",
               "replicas",
               "stamp",

@@ -5,7 +5,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.server.disk.DaemonContext;
-import io.lockstep.storage.store.BackupShelf;
+import io.lockstep.storage.store.BackupDirectory;
 import io.lockstep.storage.store.StoreFailure;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.DaemonHeartbeat;
@@ -19,9 +19,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the work of the {@link BackupShelf} on the I/O threads, one task at a time (P53). A failure
- * concerns only the backup: the leader tries again, and replicas are not affected. Any thread may
- * call it; an atomic flag guards the shelf.
+ * Runs the work of the {@link BackupDirectory} on the I/O threads, one task at a time (P53). A
+ * failure concerns only the backup: the leader tries again, and replicas are not affected. Any
+ * thread may call it; an atomic flag guards the directory.
  */
 public final class BackupKeeper {
   private static final Logger LOG = LoggerFactory.getLogger(BackupKeeper.class);
@@ -34,19 +34,19 @@ public final class BackupKeeper {
   }
 
   private final DaemonContext context;
-  private final BackupShelf shelf;
+  private final BackupDirectory backups;
   private final AtomicBoolean busy = new AtomicBoolean();
   private volatile boolean checked;
 
   public BackupKeeper(DaemonContext context) {
     this.context = context;
-    this.shelf = new BackupShelf(context.data().root(), context.space());
+    this.backups = new BackupDirectory(context.data().root(), context.space());
   }
 
   /** Checks the backups now, and then daily. */
   public void start() {
     run(
-        shelf::check,
+        backups::check,
         result -> {
           if (!Replies.isOk(result)) {
             LOG.warn("the metadata backups were not checked: {}", result.getMessage());
@@ -59,13 +59,13 @@ public final class BackupKeeper {
   /** The leader sends backups only to daemons that name their newest one. */
   void describe(DaemonHeartbeat.Builder heartbeat) {
     if (checked && takesBackups()) {
-      heartbeat.setNewestBackup(shelf.newest());
+      heartbeat.setNewestBackup(backups.newest());
     }
   }
 
   public void store(StoreBackupPart part, Consumer<Reply> then) {
     if (takesBackups()) {
-      run(() -> shelf.store(part, context.nowNs()), then);
+      run(() -> backups.store(part, context.nowNs()), then);
     } else {
       then.accept(Replies.failure(ErrorCode.BUSY, "this daemon is not at feature level 7 yet"));
     }

@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Confined to one thread at a time, but for {@link #newest}.
  */
-public final class BackupShelf {
-  private static final Logger LOG = LoggerFactory.getLogger(BackupShelf.class);
+public final class BackupDirectory {
+  private static final Logger LOG = LoggerFactory.getLogger(BackupDirectory.class);
   private static final int DISK_SHARE = 20;
 
   /** A large sync at the end would delay those of clients. */
@@ -45,7 +45,7 @@ public final class BackupShelf {
   private static final FileAttribute<?> PRIVATE_FILE =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
-  /** A backup that has arrived in part. Confined as its shelf. */
+  /** A backup that has arrived in part. Confined as its directory. */
   private static final class Arrival {
     final AutomaticBackup backup;
     final TrailingCrc crc = new TrailingCrc();
@@ -62,7 +62,7 @@ public final class BackupShelf {
   private @Nullable Arrival arrival;
   private volatile AutomaticBackup newest = AutomaticBackup.getDefaultInstance();
 
-  public BackupShelf(Path data, DiskSpace space) {
+  public BackupDirectory(Path data, DiskSpace space) {
     this.data = data;
     this.partial = BackupFile.directory(data).resolve("partial");
     this.space = space;
@@ -76,7 +76,6 @@ public final class BackupShelf {
   /** Deletes what is left of an unfinished backup, and finds the newest sound one. */
   public void check() throws IOException {
     discard();
-    newest = AutomaticBackup.getDefaultInstance();
     for (BackupFile file : BackupFile.list(data)) {
       if (isSound(file.path())) {
         newest = file.message();
@@ -85,6 +84,7 @@ public final class BackupShelf {
       LOG.warn("the metadata backup {} is damaged, and is deleted", file.path());
       Files.delete(file.path());
     }
+    newest = AutomaticBackup.getDefaultInstance();
   }
 
   private static boolean isSound(Path file) throws IOException {
@@ -108,6 +108,8 @@ public final class BackupShelf {
   public void store(StoreBackupPart part, long nowNs) throws IOException, Outcome {
     if (part.getOffset() == 0) {
       discard();
+      // The file, and perhaps its directory.
+      space.inodes().checkRoom(2);
       Files.createDirectories(BackupFile.directory(data), StorageDirectory.PRIVATE);
       arrival = new Arrival(part.getBackup());
     }
@@ -217,7 +219,7 @@ public final class BackupShelf {
     Files.deleteIfExists(partial);
   }
 
-  /** Tells whether bytes end with the CRC32C of the others. Confined as its shelf. */
+  /** Tells whether bytes end with the CRC32C of the others. Confined as its directory. */
   private static final class TrailingCrc {
     private final CRC32C crc = new CRC32C();
     private ByteString tail = ByteString.EMPTY;
