@@ -86,6 +86,19 @@ class RestoreHuntTest {
                 "io.lockstep.metadata.catalogue.Deletions", "setHeld(true)", "setHeld(false)"));
   }
 
+  /** In the gate, {@code RestoredNamesTest} catches this. */
+  @Tag("soak")
+  @Test
+  void seedsFindAFileThatReadsAsEmpty() {
+    Seeds.with(Feature.RESTORE)
+        .showing("P54")
+        .assertFind(
+            Patch.of(
+                "io.lockstep.metadata.server.sets.NameRemoval",
+                "if (files.isEmpty())",
+                "if (true)"));
+  }
+
   /** In the gate, scripted tests catch these. */
   @Tag("soak")
   @ParameterizedTest

@@ -20,8 +20,8 @@ import java.util.List;
  * in {@code lost+found}, or the segment that its label names (P26). Confined to one mutation.
  */
 final class FoundObjects {
-  private static final String DIRECTORY = "lost+found";
-  private static final int DIRECTORY_MODE = 0700;
+  static final String DIRECTORY = "lost+found";
+  static final int DIRECTORY_MODE = 0700;
   private static final int FILE_MODE = 0600;
 
   private final Change change;
@@ -157,7 +157,9 @@ final class FoundObjects {
     }
   }
 
-  /** An item without a token stands for an object that is gone, which leaves the file empty. */
+  /**
+   * An item without a token stands for an object that is gone. Without a label, the file is empty.
+   */
   private void onHead(Inode file, Item item) {
     PieceLabel label = item.getLabel();
     // A head is longer if its layout was never logged, and the volume has got larger segments.
@@ -204,17 +206,16 @@ final class FoundObjects {
     }
     found.change().setUid(root.uid()).setGid(root.gid()).setMode(FILE_MODE).clearSegment();
     change.addEntry(
-        directory, ByteString.copyFromUtf8("inode-" + found.id()), found, directory.nextPosition());
+        directory, ByteString.copyFromUtf8(nameOf(found.id())), found, directory.nextPosition());
   }
 
-  /** The directory for found files. If a file has its name, the directory gets a number. */
+  static String nameOf(long inode) {
+    return "inode-" + inode;
+  }
+
   private Inode directory() {
-    ByteString name = ByteString.copyFromUtf8(DIRECTORY);
+    ByteString name = change.rows().nameForDirectory(root.id(), DIRECTORY);
     Dentry taken = change.dentry(root, name);
-    for (int number = 2; taken != null && !taken.isDirectory(); number++) {
-      name = ByteString.copyFromUtf8(DIRECTORY + "-" + number);
-      taken = change.dentry(root, name);
-    }
     if (taken != null) {
       return change.inode(taken.inode());
     }

@@ -36,6 +36,17 @@ final class Rows {
     return value == null ? null : Dentry.ofName(name, value);
   }
 
+  /** The name for a directory of the master's own. If a file has that name, it gets a number. */
+  ByteString nameForDirectory(long parent, String wanted) {
+    ByteString name = ByteString.copyFromUtf8(wanted);
+    Dentry taken = dentry(parent, name);
+    for (int number = 2; taken != null && !taken.isDirectory(); number++) {
+      name = ByteString.copyFromUtf8(wanted + "-" + number);
+      taken = dentry(parent, name);
+    }
+    return name;
+  }
+
   /** The first name of the inode, or null if it has none: a root or an orphan. */
   Link firstLink(long inode) {
     Link[] found = {null};

@@ -28,6 +28,7 @@ import io.lockstep.metadata.server.sets.DeletedVolumes;
 import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.MountReports;
+import io.lockstep.metadata.server.sets.NameRemoval;
 import io.lockstep.metadata.server.sets.OldCopies;
 import io.lockstep.metadata.server.sets.OrphanMarks;
 import io.lockstep.metadata.server.sets.Placement;
@@ -134,8 +135,9 @@ final class Leadership {
     daemons = new Daemons(times.heardNs(), lasting.foreign());
     context = lasting.context().forLead(daemons::address);
     settler = new MasterSettler(context, namespace, lockd, rules.sizes(), times.heardNs());
+    NameRemoval lost = new NameRemoval(context, namespace, lockd, lasting.delegations());
     restored =
-        new RestoredSets(context, namespace, lockd, settler::holdBackDirty, times.gatherNs());
+        new RestoredSets(context, namespace, lockd, lost, settler::holdBackDirty, times.gatherNs());
     sets = new ReplicaSets(context, keeping, daemons, sessions, restored);
     settler.wire(sets);
     setLists = new SetLists(context, daemons, sets);

@@ -5,6 +5,7 @@ import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Deletions;
 import io.lockstep.metadata.growth.DiskPool;
 import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.namespace.LostNames;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Usage;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -30,6 +31,7 @@ import io.lockstep.wire.message.StallRow;
 import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeReply;
+import io.lockstep.wire.message.VolumeRow;
 import io.lockstep.wire.message.WrongSizeRow;
 import java.util.HashSet;
 import java.util.List;
@@ -95,6 +97,12 @@ final class Status {
                   .addAllAwaitedDaemons(restored.awaited())
                   .addAllForkedReplicas(restored.forks().rows())
                   .addAllVolumes(taken.addTo(volumes.all(state)));
+          for (VolumeRow.Builder volume : status.getVolumesBuilderList()) {
+            // The list of a mirror is that of its source, and only the source can end it.
+            if (!volume.getMirror()) {
+              new LostNames(state, volume.getRoot()).row().ifPresent(volume::setLostNames);
+            }
+          }
           for (SessionRecord session : catalogue.sessions()) {
             status.addSessions(row(catalogue, session, nowNs));
           }

@@ -45,7 +45,7 @@ final class Reshape {
   private static final int DROPS_PER_STEP = 8;
 
   /** Further places in a file's list of cuts are kept for truncations that one step cannot drop. */
-  private static final int SMALL_CUTS_MAX = 4;
+  private static final int SMALL_CUTS_MAX = SegmentCuts.SMALL_MAX;
 
   private static final SetAttributes NOTHING = SetAttributes.getDefaultInstance();
 

@@ -79,6 +79,7 @@ final class BusyRestores {
     List<Long> nameless = new ArrayList<>(work.written());
     nameless.removeAll(TreeImage.read(cluster, Cluster.VOLUME).byInode().keySet());
     Check.that(nameless.isEmpty(), "a restore has lost the inodes %s", nameless);
+    LostFileCheck.requireWhole(masters, work.written());
     mount();
     work.useAll(cluster.mounts().get(0));
     cluster.await("all files to be read", END_SECONDS, work::isIdle);

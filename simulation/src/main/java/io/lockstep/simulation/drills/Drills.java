@@ -372,8 +372,10 @@ public final class Drills {
     int replicas = masters.volume().getReplicas();
     Optional<StorageNode> damaged =
         replicas > 1 && random.nextBoolean() ? Optional.of(damageDisk()) : Optional.empty();
+    LostFileCheck names = new LostFileCheck(cluster);
     masters.restore(backup.getAsLong(), new Restoring(0, cluster.time().nowNs()));
     cluster.await("the restored master", END_SECONDS, masters::isLeading);
+    names.onRestored();
     deleteUnfinishedClones();
     if (masters.volume().hasDeletion()) {
       Check.that(
@@ -395,6 +397,7 @@ public final class Drills {
       new AccountRecount(cluster).check();
     }
     readVolume().requireFilesOf(before, "after a restore");
+    names.verify();
   }
 
   /** A restore leaves that to the operator. */

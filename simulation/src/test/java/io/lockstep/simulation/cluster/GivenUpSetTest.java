@@ -135,7 +135,7 @@ class GivenUpSetTest {
   void droppingASegmentBeforeItsFirstWriteIsCaught() {
     String caught =
         Patch.of(
-                "io.lockstep.metadata.server.sets.RestoredObjects",
+                "io.lockstep.metadata.server.sets.GoneObjects",
                 "known.getSegment() && known.getSize() == 0",
                 "false")
             .assertCaughtBy(

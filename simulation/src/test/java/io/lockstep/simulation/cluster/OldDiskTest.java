@@ -213,7 +213,8 @@ class OldDiskTest {
         it.mountAgain();
 
         assertThat(it.read("changed")).isEqualTo("old");
-        assertThat(it.read("made")).isEmpty();
+        assertThat(it.cluster.masters().inodeInRoot("made")).isEmpty();
+        assertThat(it.events()).contains("files-lost");
         assertThat(it.read(deleted)).isEqualTo("deleted");
       }
     }

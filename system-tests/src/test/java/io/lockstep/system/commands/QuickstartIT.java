@@ -280,9 +280,12 @@ class QuickstartIT {
     assertThat(Files.readAllBytes(mountPoint.resolve("file"))).isEqualTo(bytes);
     for (int i = 0; i < FILES_OF_A_KIND; i++) {
       assertThat(mountPoint.resolve("kept-" + i)).hasContent("kept");
-      assertThat(mountPoint.resolve("deleted-" + i)).isEmptyFile();
+      assertThat(mountPoint.resolve("deleted-" + i)).doesNotExist();
     }
-    assertThat(top.resolve("log/master.log")).content().contains("18 bytes of /deleted-0:");
+    assertThat(top.resolve("log/master.log")).content().contains("/deleted-0 (inode");
+    assertThat(lockstep(List.of("doctor")).out())
+        .contains("has lost " + FILES_OF_A_KIND + " files: /deleted-", "rm -r lost+found/missing");
+    TestCluster.shell("rm -r \"$1\"/lost+found/missing", mountPoint);
     try (Stream<Path> found = Files.list(mountPoint.resolve("lost+found"))) {
       assertThat(found)
           .singleElement()

@@ -178,7 +178,8 @@ class OldDiskIT {
       cluster.awaitInStep();
       Path reader = cluster.mount("reader", "v");
       assertAll(reader, "changed", "old");
-      assertAll(reader, "made", "");
+      assertThat(reader.resolve("made0")).doesNotExist();
+      assertThat(reader.resolve("lost+found/missing").toFile().list()).hasSize(FILES);
       writeAll(reader, "made", "again");
       assertAll(reader, "made", "again");
     }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Restores of the metadata that meet absent daemons and earlier restores (P6, P31). */
+/** Restores of the metadata that meet absent daemons and earlier restores (P6, P31, P54). */
 @Tag("soak")
 @Timeout(Await.TEST_SECONDS)
 @Needs(FUSE)
@@ -145,6 +145,51 @@ class RestoresIT extends ClusterCase {
     assertThat(appendAfterRestoring(first)).isEqualTo("01");
     assertThat(appendAfterRestoring(backUp())).isEqualTo("012");
     assertThat(appendAfterRestoring(first)).isEqualTo("0123");
+  }
+
+  @Test
+  void replacedFileIsListedAndSparseFilesCountByTheirBlocks() throws Exception {
+    succeeds("volume", "create", VOLUME, "--replicas=1", "--segment-size=32MiB");
+    succeeds("quota", "set", VOLUME, "--each-user", "16MiB");
+    Path here = cluster.mount("here", VOLUME);
+    String write = "dd if=/dev/urandom bs=64k count=1 conv=notrunc,fsync status=none";
+    script(
+        here,
+        "for f in image kept; do %1$s of=$f seek=400; %1$s of=$f seek=900; done".formatted(write));
+    succeeds("snapshot", "create", VOLUME, "before");
+    script(
+        here, "rm kept; for f in gone text; do head -c 20000 /dev/zero >$f; done; echo old >>text");
+    // Files are deleted in order. So the snapshot has taken over the large one by then.
+    Path gone = objectOf(here.resolve("gone"));
+    Path text = objectOf(here.resolve("text"));
+    script(here, "rm gone");
+    cluster.stop("here");
+    Await.until("the first file is deleted", () -> !Files.exists(gone));
+    Path backup = backUp();
+    script(cluster.mount("later", VOLUME), "sed -i s/old/new/ text; " + write + " of=image");
+    cluster.stop("later");
+    Await.until("the replaced file is deleted", () -> !Files.exists(text));
+
+    restore(backup);
+
+    Path there = cluster.mount("there", VOLUME);
+    assertThat(script(there, "du -k image; ls; tail -c 4 lost+found/inode-*"))
+        .isEqualTo("192\timage\nimage\nlost+found\nnew\n");
+    assertThat(cluster.ask("quota", "list", VOLUME, "--all", "--output", "json").out())
+        .as("the blocks of image and of the new text")
+        .containsPattern("\"bytes\" ?: ?" + (192 + 20) * 1024 + "\\b");
+    assertThat(cluster.ask("doctor").out()).contains("has lost 1 file: /text");
+    script(there, "rm -r lost+found/missing");
+    assertThat(cluster.ask("doctor").out()).doesNotContain("has lost");
+  }
+
+  private static Path objectOf(Path file) throws Exception {
+    return Path.of(
+        TestCluster.shell(
+                "ls \"$1\"/replicas/*/objects/*/$2",
+                cluster.directory().data(TestCluster.storage(1)),
+                "%016x.0".formatted((Long) Files.getAttribute(file, "unix:ino")))
+            .strip());
   }
 
   private String appendAfterRestoring(Path backup) throws Exception {

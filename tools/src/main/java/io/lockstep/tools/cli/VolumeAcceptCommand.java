@@ -54,7 +54,7 @@ final class VolumeAcceptCommand implements Callable<Integer> {
       reply.getMessage().lines().forEach(source -> out.println(goes + Words.oneLine(source)));
     }
     out.println(
-        "Files there get the bytes of that copy, and newer files become empty. The volume's snapshots can then only be deleted.");
+        "Files there get the bytes of that copy, and newer files lose their names: lost+found/missing lists them. The volume's snapshots can then only be deleted.");
     out.flush();
     if (!force) {
       throw UserError.failed(

@@ -17,6 +17,9 @@ public final class SegmentCuts {
   /** The cuts of one file. They are part of its attributes, and of the label of its head. */
   public static final int MAX = 32;
 
+  /** Behind so many cuts, a mount may drop a few segments without a further one. */
+  public static final int SMALL_MAX = 4;
+
   private SegmentCuts() {}
 
   /** Where the segments begin that lie wholly beyond the floor. */

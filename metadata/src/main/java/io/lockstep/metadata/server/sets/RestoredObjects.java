@@ -1,12 +1,14 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.metadata.catalogue.RestorePhase;
 import io.lockstep.metadata.catalogue.SnapshotSurvival;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -14,6 +16,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdoptObjects;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.CollectInodes;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ListObjects;
@@ -21,6 +24,7 @@ import io.lockstep.wire.message.ListSetInodes;
 import io.lockstep.wire.message.ListSetInodesReply;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.ObjectState;
+import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -38,13 +42,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares the objects of a restored replica set with the names, and logs what differs. Only
- * segments that were cut off, or have no object, are deleted. Confined to the master agent.
+ * Compares the objects of a restored replica set with the names, and logs what differs. No object
+ * with bytes is deleted, but for segments that were cut off.
+ *
+ * <p>Only the label of a file's head tells whether a missing segment was cut off or is lost, and
+ * the head may be in another set. So such segments get a second pass, when the sets of their heads
+ * have had their first (P54).
+ *
+ * <p>Confined to the master agent.
  */
 final class RestoredObjects {
   private static final Logger LOG = LoggerFactory.getLogger(RestoredObjects.class);
   private static final int OBJECTS_PER_PAGE = 512;
-  private static final int MISSING_LOGGED_MAX = 10_000;
 
   /** Behind all inodes. */
   private static final long END = Long.MAX_VALUE;
@@ -52,16 +61,36 @@ final class RestoredObjects {
   /** The comparison of these members. Immutable. */
   private record Pass(long set, long restoredEpoch, List<Integer> members) {}
 
-  /** Up to which inode each pass has logged its findings. A set stays closed between two tries. */
-  private final Map<Pass, Long> compared = new HashMap<>();
+  /** How far a comparison has come. Confined to the master agent. */
+  private static final class Progress {
+    /** Up to this inode, the findings of the present pass are logged. */
+    long cursor;
+
+    boolean secondPass;
+
+    /** The second pass begins behind this inode. */
+    long beforePostponed = END;
+
+    /** The sets that have the heads of the postponed segments. */
+    final Set<Long> headSets = new TreeSet<>();
+  }
+
+  /** A set stays closed between two tries. */
+  private final Map<Pass, Progress> compared = new HashMap<>();
 
   private final MasterContext ports;
   private final Namespace namespace;
   private final Lockd lockd;
+  private final NameRemoval lost;
   private final ReplicaSets.SettleAll settler;
 
   RestoredObjects(
-      MasterContext ports, Namespace namespace, Lockd lockd, ReplicaSets.SettleAll settler) {
+      MasterContext ports,
+      Namespace namespace,
+      Lockd lockd,
+      NameRemoval lost,
+      ReplicaSets.SettleAll settler) {
+    this.lost = lost;
     this.lockd = lockd;
     this.ports = ports;
     this.namespace = namespace;
@@ -76,6 +105,16 @@ final class RestoredObjects {
   /** Forgets how far the sets have come that no longer wait. */
   void prune(LongPredicate waiting) {
     compared.keySet().removeIf(pass -> !waiting.test(pass.set()));
+  }
+
+  /** Whether the log has taken over all heads that this set has. */
+  private boolean hasHadFirstPass(long set) {
+    SetRecord record = ports.set(set);
+    return !RestorePhase.of(record).isUnderWay()
+        || compared.entrySet().stream()
+            .filter(each -> each.getKey().set() == set)
+            .filter(each -> each.getKey().restoredEpoch() == record.getRestoredEpoch())
+            .anyMatch(each -> each.getValue().secondPass || each.getValue().cursor == END);
   }
 
   /**
@@ -109,8 +148,11 @@ final class RestoredObjects {
     private final List<Member> members;
     private final Consumer<Boolean> then;
 
-    /** Up to this inode, the objects are compared. */
+    private final Progress progress;
+
+    // Those of the page that is being compared. An earlier try may still run, and move on.
     private long cursor;
+    private boolean secondPass;
 
     private long changed;
     private long nameless;
@@ -121,10 +163,16 @@ final class RestoredObjects {
       this.config = config;
       this.members = members;
       this.then = then;
+      this.progress = compared.computeIfAbsent(pass(), _ -> new Progress());
     }
 
     void next() {
-      cursor = compared.getOrDefault(pass(), 0L);
+      if (progress.cursor == END && !progress.secondPass && !tryBeginSecondPass()) {
+        then.accept(false);
+        return;
+      }
+      cursor = progress.cursor;
+      secondPass = progress.secondPass;
       if (cursor == END || members.isEmpty()) {
         LOG.info(
             "restored set {}: {} files have changed since the backup, {} that it does not know are"
@@ -154,8 +202,26 @@ final class RestoredObjects {
           config.set(), record.getRestoredEpoch(), members.stream().map(Member::id).toList());
     }
 
+    private boolean tryBeginSecondPass() {
+      VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(record.getVolume()));
+      progress.headSets.removeIf(
+          set -> volume == null || GoneObjects.isGivenUp(volume, set) || hasHadFirstPass(set));
+      if (!progress.headSets.isEmpty()) {
+        LOG.info(
+            "restored set {} lacks segments, and waits for the first pieces of their files in the sets {}",
+            config.set(),
+            progress.headSets);
+        return false;
+      }
+      progress.secondPass = true;
+      progress.cursor = progress.beforePostponed;
+      return true;
+    }
+
     private void onCompared(long last) {
-      compared.merge(pass(), last, Math::max);
+      if (secondPass == progress.secondPass) {
+        progress.cursor = Math.max(progress.cursor, last);
+      }
       next();
     }
 
@@ -188,9 +254,27 @@ final class RestoredObjects {
         }
       }
       List<Long> doubted = doubted(objects, written, inodes.getRowsList(), last);
-      AdoptObjects.Builder found = compare(objects.headMap(last, true), inodes.getRowsList(), last);
+      GoneObjects gone = new GoneObjects(namespace, secondPass);
+      AdoptObjects.Builder found =
+          compare(objects.headMap(last, true), inodes.getRowsList(), gone, last);
       found.getItemsBuilderList().forEach(blocks::addTo);
-      adopt(found.addAllDoubted(doubted).build(), blocks, last);
+      log(found.addAllDoubted(doubted), gone, blocks, last);
+    }
+
+    /** The names go first: once a file is empty in the log, nothing shows that it had bytes. */
+    private void log(AdoptObjects.Builder found, GoneObjects gone, FoundBlocks blocks, long last) {
+      if (!gone.postponed.isEmpty()) {
+        progress.beforePostponed =
+            Math.min(progress.beforePostponed, gone.postponed.firstKey() - 1);
+        progress.headSets.addAll(gone.postponed.values());
+      }
+      if (ports.level() >= FeatureLevel.FOURTH) {
+        // Also for a snapshot that was made while the set was closed.
+        gone.items.forEach(item -> found.addDoubted(item.getInode()));
+      }
+      AdoptObjects adopt = found.build();
+      Runnable correct = () -> correct(adopt, blocks, () -> delete(gone, () -> onCompared(last)));
+      lost.remove(record, gone.losses, reply -> goOn(reply, () -> adopt(adopt, correct)));
     }
 
     /**
@@ -229,35 +313,53 @@ final class RestoredObjects {
           : !object.getTombstone() && !object.getHalfRepaired() && size(object) == known.getSize();
     }
 
-    private void adopt(AdoptObjects adopt, FoundBlocks blocks, long last) {
+    private void adopt(AdoptObjects adopt, Runnable next) {
       if (adopt.getItemsCount() == 0 && adopt.getDoubtedCount() == 0) {
-        correct(adopt, blocks, last);
+        next.run();
         return;
       }
       ports.log(
           LogOperation.newBuilder().setAdoptObjects(adopt),
           logged -> {
             recallNames(adopt);
-            goOn(logged, () -> correct(adopt, blocks, last));
+            goOn(logged, next);
           });
     }
 
-    private void correct(AdoptObjects adopted, FoundBlocks blocks, long last) {
+    private void correct(AdoptObjects adopted, FoundBlocks blocks, Runnable next) {
       RefreshInodes report = ports.read(state -> blocks.corrections(state, namespace, adopted));
       if (report == null || report.getUpdatesCount() + report.getClosedCount() == 0) {
-        onCompared(last);
+        next.run();
         return;
       }
+      AdoptObjects.Builder counted = AdoptObjects.newBuilder();
+      report.getUpdatesList().forEach(each -> counted.addItemsBuilder().setInode(each.getInode()));
       ports.log(
           LogOperation.newBuilder().setMutation(Request.newBuilder().setRefreshInodes(report)),
           logged -> {
-            AdoptObjects.Builder counted = AdoptObjects.newBuilder();
-            report
-                .getUpdatesList()
-                .forEach(each -> counted.addItemsBuilder().setInode(each.getInode()));
             recallNames(counted.build());
-            goOn(logged, () -> onCompared(last));
+            goOn(logged, next);
           });
+    }
+
+    private void delete(GoneObjects gone, Runnable next) {
+      ports.read(state -> {
+        gone.onAdopted(state);
+        return gone;
+      });
+      lost.remove(record, gone.losses, reply -> goOn(reply, () -> collect(gone, next)));
+    }
+
+    private void collect(GoneObjects gone, Runnable next) {
+      missing += gone.deleted.size();
+      if (gone.deleted.isEmpty()) {
+        next.run();
+        return;
+      }
+      ports.log(
+          LogOperation.newBuilder()
+              .setCollectInodes(CollectInodes.newBuilder().addAllItems(gone.deleted)),
+          logged -> goOn(logged, next));
     }
 
     private void goOn(Reply logged, Runnable step) {
@@ -304,7 +406,10 @@ final class RestoredObjects {
 
     /** Compares a page of objects with a page of inodes, up to {@code last}. */
     private AdoptObjects.Builder compare(
-        Map<Long, ObjectState> objects, List<ListSetInodesReply.Row> rows, long last) {
+        Map<Long, ObjectState> objects,
+        List<ListSetInodesReply.Row> rows,
+        GoneObjects gone,
+        long last) {
       AdoptObjects.Builder adopt = AdoptObjects.newBuilder().setSet(config.set());
 
       for (ListSetInodesReply.Row row : rows) {
@@ -313,11 +418,13 @@ final class RestoredObjects {
           break;
         }
         ObjectState object = objects.remove(inode);
-        if (object == null && isUnwrittenSegment(row.getAttributes())) {
-          continue;
-        }
-        if (object == null || object.getTombstone()) {
-          onMissing(row, adopt);
+        if (GoneObjects.isMissing(row.getAttributes(), object)) {
+          int judged = gone.items.size();
+          ports.read(state -> {
+            gone.add(state, row, object != null && object.getTombstone());
+            return gone;
+          });
+          adopt.addAllItems(gone.items.subList(judged, gone.items.size()));
         } else if (hasChanged(row.getAttributes(), object)) {
           RareBranch.RESTORE_FINDS_CHANGED_FILE.reach();
           changed++;
@@ -341,10 +448,27 @@ final class RestoredObjects {
                 || object.getTombstone())) {
           RareBranch.RESTORE_FINDS_NAMELESS_FILE.reach();
           nameless += object.getTombstone() || object.getLabel().getOffset() > 0 ? 0 : 1;
-          adopt.addItems(item(object));
+          adopt.addItems(
+              isHeadless(object, objects, last) ? item(object).clearLabel() : item(object));
         }
       }
       return adopt;
+    }
+
+    /**
+     * Whether this is a segment whose file has neither an inode nor a head. It becomes a file of
+     * its own, since only the head could tell the size of the whole.
+     */
+    private boolean isHeadless(ObjectState object, Map<Long, ObjectState> nameless, long last) {
+      PieceLabel label = object.getLabel();
+      if (label.getOffset() == 0
+          || ports.read(state -> namespace.attributes(state, label.getFile())) != null) {
+        return false;
+      }
+      ObjectState head = nameless.get(label.getFile());
+      return label.getFileSet() == config.set()
+          ? label.getFile() <= last && (head == null || head.getTombstone())
+          : ports.set(label.getFileSet()) != null && hasHadFirstPass(label.getFileSet());
     }
 
     /** Two forked logs have given out this number (P31). The other file must keep its size. */
@@ -404,36 +528,6 @@ final class RestoredObjects {
 
     private static long size(ObjectState object) {
       return object.hasSettledSize() ? object.getSettledSize() : object.getSize();
-    }
-
-    /**
-     * A set that was given up can get new segments before it is compared. Their writers wait for
-     * the set to open, and would write to objects that belong to no file if these were dropped.
-     */
-    private static boolean isUnwrittenSegment(Attributes known) {
-      return known.getSegment() && known.getSize() == 0;
-    }
-
-    /** Makes the file empty. With its old size, it would read as so many zeros. */
-    private void onMissing(ListSetInodesReply.Row row, AdoptObjects.Builder adopt) {
-      Attributes known = row.getAttributes();
-      long size = known.getSize();
-      Attributes file =
-          size > 0 ? null : ports.read(state -> namespace.attributes(state, known.getInode()));
-      boolean hadObject = size > 0 || known.getSegment() || (file != null && file.hasLayout());
-      if (!hadObject || row.getPath().isEmpty()) {
-        return;
-      }
-      adopt.addItemsBuilder().setInode(known.getInode()).setSize(0).setMtime(known.getMtime());
-      missing++;
-      if (missing <= MISSING_LOGGED_MAX) {
-        LOG.warn(
-            "restored set {}: no member has the {} bytes of {}: it was deleted after the backup,"
-                + " or truncated, and is empty now",
-            config.set(),
-            size,
-            (known.getSegment() ? "a segment of " : "") + row.getPath().toStringUtf8());
-      }
     }
 
     private static AdoptObjects.Item.Builder item(ObjectState object) {

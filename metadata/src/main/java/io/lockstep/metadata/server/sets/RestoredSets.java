@@ -112,13 +112,14 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
       MasterContext ports,
       Namespace namespace,
       Lockd lockd,
+      NameRemoval lost,
       ReplicaSets.SettleAll settler,
       long gatherNs) {
     this.gatherNs = gatherNs;
     this.beganNs = ports.nowNs();
     this.ports = ports;
     this.forks = new Forks(ports);
-    this.objects = new RestoredObjects(ports, namespace, lockd, settler);
+    this.objects = new RestoredObjects(ports, namespace, lockd, lost, settler);
     this.settler = settler;
     ports.after(PRUNE_NS, this::prune);
   }

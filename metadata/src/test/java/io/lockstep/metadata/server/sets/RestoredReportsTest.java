@@ -56,7 +56,7 @@ class RestoredReportsTest {
     }
     MasterContext context =
         new MasterContext(agent, Times.DEFAULT, log, null, null, daemon -> null);
-    RestoredSets restored = new RestoredSets(context, new Namespace(), null, null, 1);
+    RestoredSets restored = new RestoredSets(context, new Namespace(), null, null, null, 1);
     List<Long> sets = List.of(WAITING, REOPENED, DELETED);
     sets.forEach(
         set -> restored.onFound(DAEMON, ReplicaRow.newBuilder().setSet(set).setEpoch(1).build()));

@@ -1,11 +1,13 @@
 package io.lockstep.tools.cli.doctor;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.AwaitedDaemon;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ForkedReplica;
+import io.lockstep.wire.message.LostNamesRow;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
 import java.time.Instant;
@@ -16,7 +18,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
-/** Says what the volumes of a restored master wait for. Immutable. */
+/** Says what the volumes of a restored master wait for, and what they have lost. Immutable. */
 final class RestoreFindings {
   private RestoreFindings() {}
 
@@ -44,8 +46,30 @@ final class RestoreFindings {
       } else if (volume.getMissingSets() > 0) {
         found.add(incomplete(volume, cluster));
       }
+      if (volume.hasLostNames()) {
+        found.add(lost(volume));
+      }
     }
     return found;
+  }
+
+  private static Finding lost(VolumeRow volume) {
+    LostNamesRow list = volume.getLostNames();
+    List<String> paths = list.getSomePathsList().stream().map(ByteString::toStringUtf8).toList();
+    return new Finding(
+        "volume " + volume.getName(),
+        "has lost %s%d %s: %s%s"
+            .formatted(
+                list.getFull() ? "at least " : "",
+                list.getCount(),
+                list.getCount() == 1 ? "file" : "files",
+                String.join(", ", paths),
+                list.getCount() > paths.size() ? ", ..." : ""),
+        "no replica had their bytes after a metadata restore or volume accept-old, so their names were removed;"
+            + " a file that a program had replaced after the backup has its new bytes in lost+found,"
+            + " and what remains of a large file is inode-NUMBER.incomplete in its directory",
+        "in a mount of the volume, list them with ls -l %s, and bring back those that you need; then end this finding with rm -r %1$s"
+            .formatted(Shell.quote(list.getDirectory())));
   }
 
   private static Finding forked(VolumeRow volume, List<ForkedReplica> replicas, String cluster) {
