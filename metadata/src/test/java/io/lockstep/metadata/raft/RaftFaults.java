@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executors;
@@ -25,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -76,8 +78,9 @@ final class RaftFaults implements RealMasters.Observer, AutoCloseable {
       List.of("append", "append", "updateCommitIndex", "persistMetadata", "getLastEntryTermIndex");
 
   /** Few, so that a master which was away needs a checkpoint. */
-  private static final int CHECKPOINT_ENTRIES = 40;
+  private static final int CHECKPOINT_ENTRIES = 12;
 
+  private static final int ROUNDS_PER_ABSENCE = 4;
   private static final int WRITE_PAUSE_MS = 40;
 
   private final Map<String, FaultyMachine> machines = new TreeMap<>();
@@ -89,6 +92,7 @@ final class RaftFaults implements RealMasters.Observer, AutoCloseable {
   private final Random random;
   private final FaultyLinks links;
   private final RealMasters masters;
+  private int rounds;
   private volatile boolean founded;
 
   /** How many entries of each master are under way. */
@@ -175,8 +179,12 @@ final class RaftFaults implements RealMasters.Observer, AutoCloseable {
     for (String name : cut) {
       restart(name, random.nextInt(4) > 0);
     }
-    int before = confirmations.count();
-    awaitRunning("an entry is confirmed", () -> confirmations.count() > before);
+    // The master that stays away then needs a checkpoint, under the faults of the next round.
+    boolean staysAway = ++rounds % ROUNDS_PER_ABSENCE == 0;
+    machines.get(leaderFirst.getFirst()).cutOff = staysAway;
+    story.add(staysAway ? leaderFirst.getFirst() + " stays away" : "no faults");
+    int wanted = confirmations.count() + (staysAway ? 3 * CHECKPOINT_ENTRIES : 1);
+    awaitRunning("entries are confirmed", () -> confirmations.count() >= wanted);
     events.merge(Event.NEW_LEADER, confirmations.leaders() - leaders, Integer::sum);
     events.merge(Event.LOG_TRUNCATED, truncations() - truncations, Integer::sum);
   }
@@ -280,6 +288,7 @@ final class RaftFaults implements RealMasters.Observer, AutoCloseable {
   /** Ends the writes, and waits until all masters have executed the same entries. */
   void finish() {
     writers.shutdown();
+    machines.values().forEach(FaultyMachine::heal);
     awaitRunning(
         "all have caught up",
         () ->
@@ -291,8 +300,10 @@ final class RaftFaults implements RealMasters.Observer, AutoCloseable {
     return confirmations.violations();
   }
 
-  boolean hasSeen(Event event) {
-    return events.getOrDefault(event, 0) > 0;
+  Set<Event> seen() {
+    return events.keySet().stream()
+        .filter(event -> events.get(event) > 0)
+        .collect(Collectors.toSet());
   }
 
   private void count(Event event) {

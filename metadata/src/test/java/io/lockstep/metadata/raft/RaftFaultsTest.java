@@ -28,14 +28,14 @@ class RaftFaultsTest {
   private static final int LONG_ROUNDS = 20;
 
   private static final Set<Event> FAULTS = EnumSet.range(Event.FLUSH_HELD, Event.NEW_LEADER);
-  private static final Set<Event> FAULTS_AND_REPAIRS =
-      EnumSet.range(Event.FLUSH_HELD, Event.CHECKPOINT_INSTALLED);
 
-  private static void run(long seed, int rounds, Set<Event> wanted)
-      throws IOException, InterruptedException {
+  /** Too rare to demand them of each seed. */
+  private static final Set<Event> REPAIRS = Set.of(Event.LOG_TRUNCATED, Event.CHECKPOINT_INSTALLED);
+
+  private static Set<Event> run(long seed, int rounds) throws IOException, InterruptedException {
     try (RaftFaults faults = new RaftFaults(seed)) {
       faults.start();
-      for (int round = 0; round < rounds || !wanted.stream().allMatch(faults::hasSeen); round++) {
+      for (int round = 0; round < rounds || !faults.seen().containsAll(FAULTS); round++) {
         assertThat(round).as("INCONCLUSIVE: %s", faults.summary()).isLessThan(ROUNDS_MAX);
         faults.round();
         assertThat(faults.violations()).as("%s", faults).isEmpty();
@@ -43,24 +43,27 @@ class RaftFaultsTest {
       faults.finish();
       assertThat(faults.violations()).as("%s", faults).isEmpty();
       System.out.println(faults.summary());
+      return faults.seen();
     }
   }
 
   @Test
   @Tag("long")
   void confirmedEntriesStay() throws IOException, InterruptedException {
-    run(Long.getLong("seed", SHORT_SEED), SHORT_ROUNDS, FAULTS);
+    run(Long.getLong("seed", SHORT_SEED), SHORT_ROUNDS);
   }
 
   @Test
   @Tag("soak")
   @Timeout(value = 30, unit = TimeUnit.MINUTES)
   void confirmedEntriesStayWithNewSeeds() throws IOException, InterruptedException {
-    long endNs = System.nanoTime() + TimeUnit.MINUTES.toNanos(Long.getLong("raft.minutes", 1));
+    long endNs = System.nanoTime() + TimeUnit.MINUTES.toNanos(Long.getLong("raft.minutes", 10));
     long seed = Long.getLong("seed", new Random().nextInt(1 << 30));
+    Set<Event> seen = EnumSet.noneOf(Event.class);
     do {
-      run(seed++, Integer.getInteger("raft.rounds", LONG_ROUNDS), FAULTS_AND_REPAIRS);
+      seen.addAll(run(seed++, Integer.getInteger("raft.rounds", LONG_ROUNDS)));
     } while (System.nanoTime() - endNs < 0);
+    assertThat(seen).as("INCONCLUSIVE").containsAll(REPAIRS);
   }
 
   /** Fails only if the checker of majorities does, and not the stricter one of each answer. */
