@@ -47,8 +47,8 @@ public final class MirrorNode {
     return failures;
   }
 
-  /** A volume, and the cluster that has it. */
-  public record Site(Cluster cluster, String volume) {}
+  /** A volume, and the way to its cluster. */
+  public record Site(SimNetwork network, MasterNodes masters, String volume) {}
 
   public void start(Site mirror, Site source, long checkpointNs) {
     host.restart();
@@ -75,11 +75,7 @@ public final class MirrorNode {
         Threads.of(host, fibers::await, (name, loop) -> fibers.start(host, name, loop));
     while (true) {
       try {
-        new MirrorWorker(
-                connect(source.cluster, threads),
-                connect(mirror.cluster, threads),
-                threads,
-                options)
+        new MirrorWorker(connect(source, threads), connect(mirror, threads), threads, options)
             .run();
       } catch (Outcome e) {
         if (e.code() != ErrorCode.RESOURCE_BUSY) {
@@ -91,7 +87,7 @@ public final class MirrorNode {
     }
   }
 
-  private MasterSession connect(Cluster cluster, Threads threads) {
+  private MasterSession connect(Site site, Threads threads) {
     MasterSession[] session = {null};
     SimNetwork.Who who =
         new SimNetwork.Who(
@@ -101,10 +97,10 @@ public final class MirrorNode {
             null,
             0,
             (from, push) -> session[0].onPush(push));
-    SimLanes peers = new SimLanes(cluster.network().peers(who));
+    SimLanes peers = new SimLanes(site.network.peers(who));
     session[0] =
         new MasterSession(
-            cluster.masters().addresses(), peers, host.newAgent("mirror"), threads, random);
+            site.masters.addresses(), peers, host.newAgent("mirror"), threads, random);
     return session[0];
   }
 }

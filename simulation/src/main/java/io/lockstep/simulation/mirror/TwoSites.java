@@ -132,6 +132,10 @@ public final class TwoSites {
     return services.get(index);
   }
 
+  private MirrorNode.Site site(String volume) {
+    return new MirrorNode.Site(at(volume).network(), at(volume).masters(), volume);
+  }
+
   void stopServices() {
     services.forEach(service -> service.host().crash());
   }
@@ -143,10 +147,7 @@ public final class TwoSites {
 
   public void start(MirrorNode service) {
     if (!service.host().isUp()) {
-      service.start(
-          new MirrorNode.Site(at(mirror), mirror),
-          new MirrorNode.Site(at(source), source),
-          checkpointNs);
+      service.start(site(mirror), site(source), checkpointNs);
     }
   }
 

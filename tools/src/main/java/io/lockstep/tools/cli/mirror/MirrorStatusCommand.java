@@ -23,7 +23,8 @@ import picocli.CommandLine.Parameters;
       "Lists the mirrors in this cluster, and those that follow its volumes.",
       "COPY OF: when the source made the snapshot that was copied last. LAG: the age of that"
           + " snapshot. CHECKED: the end of the last whole comparison.",
-      "It exits with 1 if a mirror lags by more than three intervals, differs from its source, or has paused because its source went back in time."
+      "It exits with 1 if a mirror lags by more than three intervals, differs from its source, or has"
+          + " paused because its source went back in time."
     },
     footer = {"", "Example: lockstep mirror status photos --output json"})
 final class MirrorStatusCommand implements Callable<Integer> {
