@@ -131,10 +131,17 @@ public final class Restoring {
     Lineage.onRestore(state, nowNs);
   }
 
-  /** Shuts out a client or machine, also one that has joined after the backup. */
-  public static void revoke(KvTransaction state, String name, long nowNs) {
-    new IdentityOperations(IdentityRules.PRODUCTION)
-        .revoke(state, RevokeIdentity.newBuilder().setName(name).setUnknownOk(true).build(), nowNs);
+  /**
+   * Shuts out a client or machine, also one that has joined after the backup.
+   *
+   * @param entry its name, or the text of another {@link io.lockstep.core.Revocation}
+   */
+  public static void revoke(KvTransaction state, String entry, long nowNs) {
+    RevokeIdentity revoke = Identities.operation(entry);
+    new IdentityOperations(IdentityRules.PRODUCTION).revoke(state, revoke, nowNs);
+    if (revoke.getBelowGeneration() == 0) {
+      Followers.onRevoked(state, revoke.getName());
+    }
   }
 
   private void maybeEndRevert(KvTransaction state, Namespace namespace, VolumeRecord volume) {

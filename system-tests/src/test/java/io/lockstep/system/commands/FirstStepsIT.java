@@ -57,7 +57,7 @@ class FirstStepsIT {
     Said said =
         operator.types(
             "cd ~/'my dir' && rm -r master && lockstep metadata restore ~/b --data master --revoke typo");
-    assertThat(shown(said)).contains("shut out: ", "typo (unknown");
+    assertThat(shown(said)).contains("shut out: laptop, typo (unknown");
     operator.types(said.out().substring(said.out().indexOf('(') + 1, said.out().indexOf(')')));
     assertThat(shown(laptop.tries("mkdir ~/m; lockstep mount demo ~/m"))).contains("revoked");
     laptop.types(operator.types("lockstep client add laptop2").out());

@@ -17,6 +17,7 @@ import io.lockstep.tools.cli.output.Steps;
 import io.lockstep.tools.cli.output.Terminal;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.disks.StoredDaemon;
 import io.lockstep.tools.machine.KeySearch;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.tools.machine.MasterReturn;
@@ -246,7 +247,7 @@ final class MetadataCommand extends CommandGroup {
               ? System.in
               : new BufferedInputStream(Files.newInputStream(Path.of(file)))) {
         Restore restore = Restore.open(in);
-        prepare(restore);
+        prepare(restore, around);
         Optional<MasterReturn> server =
             newCluster ? Optional.empty() : MasterReturn.into(data, restore.cluster());
         if (server.isPresent()) {
@@ -265,12 +266,16 @@ final class MetadataCommand extends CommandGroup {
       return 0;
     }
 
-    private void prepare(Restore restore) throws UserError {
+    private void prepare(Restore restore, ClusterDirectory around) throws UserError {
       if (above < 0 || above > Restoring.SECONDS_MAX * Restoring.PER_SECOND) {
         throw UserError.misuse(
             "--above is %d, expected the entry that the master's log names", above);
       }
       revoked.forEach(restore::revoke);
+      if (around.exists()) {
+        List<Path> disks = around.storages().stream().map(around::data).toList();
+        StoredDaemon.revoked(disks, restore.cluster()).forEach(restore::revoke);
+      }
       restore.beginAbove(above);
       if (acceptDamage) {
         restore.acceptDamage();
@@ -303,7 +308,7 @@ final class MetadataCommand extends CommandGroup {
                         "lockstep: warning: the log is damaged; entries from "
                             + index
                             + " on are left out"));
-        prepare(restore);
+        prepare(restore, around);
         if (inPlace) {
           Path aside = restore.replace(stopped, Instant.now());
           command.commandLine().getOut().println("what this master had is now in " + aside);
@@ -369,7 +374,7 @@ final class MetadataCommand extends CommandGroup {
       valid.add("all that joined after the backup");
       return List.of(
           "lockstep: certificates that were revoked or replaced after the backup are refused again as soon as a storage daemon at feature level 7 reports them",
-          "  otherwise let in: " + String.join(", ", valid),
+          "  let in so far: " + String.join(", ", valid),
           "  shut out: " + (out.isEmpty() ? "nobody" : String.join(", ", out)),
           "  to keep one out from the start: move "
               + Shell.quote(data)

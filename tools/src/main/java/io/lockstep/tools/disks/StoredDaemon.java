@@ -1,12 +1,14 @@
 package io.lockstep.tools.disks;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.storage.store.RevocationFile;
 import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -32,6 +34,15 @@ public record StoredDaemon(long cluster, UUID id) {
     } catch (IOException | Outcome e) {
       return Optional.empty();
     }
+  }
+
+  /** The certificates that the daemons of this cluster in these directories refuse (P56). */
+  public static List<String> revoked(List<Path> directories, long cluster) {
+    return directories.stream()
+        .filter(data -> in(data).filter(daemon -> daemon.cluster == cluster).isPresent())
+        .flatMap(data -> new RevocationFile(data).read().stream())
+        .distinct()
+        .toList();
   }
 
   /** Empty if the cluster does not know this daemon. */

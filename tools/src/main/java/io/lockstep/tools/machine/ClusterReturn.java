@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.metadata.backup.Restore;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.disks.StoredDaemon;
 import io.lockstep.tools.process.PrivateDirectory;
 import io.lockstep.tools.quickstart.LocalCluster;
 import io.lockstep.wire.identity.Authority;
@@ -45,6 +46,7 @@ public final class ClusterReturn {
     new LocalDisks(directory, progress).check(disks);
 
     backup.signWith(new KeySearch(key, backup.cluster(), directory, self.name()));
+    StoredDaemon.revoked(LocalDisks.data(disks), backup.cluster()).forEach(backup::revoke);
     restoreMaster(backup, self);
     // The master starts alone, because it knows the class and zone of each returning disk.
     directory.disks().write(Map.of());

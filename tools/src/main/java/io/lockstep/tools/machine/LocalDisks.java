@@ -28,10 +28,7 @@ import java.util.stream.Stream;
 record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
   /** The disks of a new machine; none = its own directory. Each is read as a {@link GivenDisk}. */
   void begin(List<Path> given) throws IOException, UserError {
-    List<Path> all = new ArrayList<>();
-    for (Path disk : given) {
-      all.add(data(GivenDisk.parse(disk).directory()));
-    }
+    List<Path> all = data(given);
     for (Path data : all) {
       refuseIfUsed(data, all);
     }
@@ -155,6 +152,15 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
       throw UserError.misuse("%s is in a volume of Lockstep; expected a local disk", disk);
     }
     return StoredDaemon.directoryOn(real);
+  }
+
+  /** The directories for the data on these disks. Each is read as a {@link GivenDisk}. */
+  static List<Path> data(List<Path> given) throws IOException, UserError {
+    List<Path> all = new ArrayList<>();
+    for (Path disk : given) {
+      all.add(data(GivenDisk.parse(disk).directory()));
+    }
+    return all;
   }
 
   static void refuseIfUsed(Path data) throws IOException, UserError {
