@@ -153,10 +153,10 @@ class RestoresIT extends ClusterCase {
     succeeds("quota", "set", VOLUME, "--each-user", "16MiB");
     Path here = cluster.mount("here", VOLUME);
     String write = "dd if=/dev/urandom bs=64k count=1 conv=notrunc,fsync status=none";
-    script(
-        here,
-        "for f in image kept; do %1$s of=$f seek=400; %1$s of=$f seek=900; done".formatted(write));
+    String sparse = "%1$s seek=400 of=$f; %1$s seek=900 of=$f".formatted(write);
+    script(here, "f=kept; " + sparse);
     succeeds("snapshot", "create", VOLUME, "before");
+    script(here, "f=image; " + sparse);
     script(
         here, "rm kept; for f in gone text; do head -c 20000 /dev/zero >$f; done; echo old >>text");
     // Files are deleted in order. So the snapshot has taken over the large one by then.
@@ -174,7 +174,7 @@ class RestoresIT extends ClusterCase {
 
     Path there = cluster.mount("there", VOLUME);
     assertThat(script(there, "du -k image; ls; tail -c 4 lost+found/inode-*"))
-        .isEqualTo("192\timage\nimage\nlost+found\nnew\n");
+        .isEqualTo("192\timage\nimage\nlost+found\nnew");
     assertThat(cluster.ask("quota", "list", VOLUME, "--all", "--output", "json").out())
         .as("the blocks of image and of the new text")
         .containsPattern("\"bytes\" ?: ?" + (192 + 20) * 1024 + "\\b");
