@@ -19,7 +19,7 @@ import java.util.Base64;
 public record SigningKeyFile(Path path) {
   public static final String NAME = "signing-key";
 
-  private static final String HEADER = "lockstep signing key 1\n";
+  private static final String HEADER = "LOCKSTEP SIGNING KEY 1\n";
 
   /** The one in the directory that has this machine's certificate. */
   public static SigningKeyFile beside(Path secretFile) {

@@ -1,6 +1,5 @@
 package io.lockstep.tools.machine;
 
-import io.lockstep.wire.identity.Validity;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.backup.Restore;
 import io.lockstep.tools.UserError;
@@ -8,6 +7,7 @@ import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.config.SigningKeyFile;
 import io.lockstep.wire.identity.Authority;
 import io.lockstep.wire.identity.CertifiedKey;
+import io.lockstep.wire.identity.Validity;
 import io.lockstep.wire.message.AuthorityRecord;
 import io.lockstep.wire.message.SigningKey;
 import java.io.IOException;
