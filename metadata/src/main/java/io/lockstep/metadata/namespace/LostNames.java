@@ -1,6 +1,7 @@
 package io.lockstep.metadata.namespace;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.Checksums;
 import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
@@ -21,7 +22,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -255,9 +255,8 @@ public final class LostNames {
 
   /** The checksum tells the names of one file apart. */
   private static ByteString entryName(Name lost) {
-    CRC32C crc = new CRC32C();
-    crc.update(lost.path.asReadOnlyByteBuffer());
-    return ByteString.copyFromUtf8("%d-%08x".formatted(lost.inode, crc.getValue()));
+    int crc = Checksums.crc32c(lost.path.toByteArray());
+    return ByteString.copyFromUtf8("%d-%08x".formatted(lost.inode, crc));
   }
 
   /** Of a path that is too long for a link, the end. */

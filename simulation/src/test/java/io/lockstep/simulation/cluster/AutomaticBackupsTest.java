@@ -87,7 +87,7 @@ class AutomaticBackupsTest {
 
   /** With smaller limits, a small state takes many blocks, or many parts for one block. */
   @ParameterizedTest
-  @ValueSource(strings = {"backup.RowWriter", "server.backups.BackupRun"})
+  @ValueSource(strings = {"backup.RowWriter", "server.backups.BackupTransfer"})
   void largeBackupArrivesWhole(String limited) {
     Patch.of("io.lockstep.metadata." + limited, "256 << 10", "50")
         .run(() -> new AutomaticBackupsTest().backupSurvivesAPowerCutOnceItIsReported());

@@ -59,10 +59,10 @@ public final class OccupiedBlocks {
    * Counts an object that is not inline, on any thread. Blocks. The count is right only if the
    * object does not change meanwhile.
    */
-  public static Total ofFile(Layers layers, ObjectKey key, Path file, long size)
+  static Total ofFile(Layers layers, ObjectKey key, Path file, long size, RangeSet reserved)
       throws IOException {
     InFile object = new InFile(file, size, BlockMap.load(layers.db(), key));
-    return new OccupiedBlocks(object, layers, ReservedSpace.load(layers.db(), key)).total();
+    return new OccupiedBlocks(object, layers, reserved).total();
   }
 
   public Total total() {

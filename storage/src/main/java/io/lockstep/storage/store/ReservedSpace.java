@@ -8,6 +8,7 @@ import io.lockstep.storage.marks.Regions;
 import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -64,6 +65,12 @@ public final class ReservedSpace {
 
   OccupiedBlocks occupied() {
     return new OccupiedBlocks(backing, layers, blocks());
+  }
+
+  /** See {@link OccupiedBlocks#ofFile}. */
+  public static OccupiedBlocks.Total occupied(Layers layers, ObjectKey key, Path file, long size)
+      throws IOException {
+    return OccupiedBlocks.ofFile(layers, key, file, size, load(layers.db(), key));
   }
 
   /** Whether these ranges can be written without more space. */
@@ -210,7 +217,7 @@ public final class ReservedSpace {
     return loaded;
   }
 
-  static RangeSet load(ReplicaDb db, ObjectKey key) {
+  private static RangeSet load(ReplicaDb db, ObjectKey key) {
     try {
       byte[] row = db.reserved(key);
       if (row != null && row.length > 0 && row[0] == VERSION) {

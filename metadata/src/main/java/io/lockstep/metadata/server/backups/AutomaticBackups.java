@@ -36,7 +36,7 @@ public final class AutomaticBackups {
   private final Daemons daemons;
   private final long cluster;
   private final BackupSchedule schedule;
-  private @Nullable BackupRun run;
+  private @Nullable BackupTransfer run;
 
   public AutomaticBackups(
       MasterContext context, QueryThreads threads, Daemons daemons, long cluster) {
@@ -69,7 +69,7 @@ public final class AutomaticBackups {
       return;
     }
     schedule.onBegun(view.nowNs());
-    run = new BackupRun(context, threads, state, cluster, receivers, this::onEnded);
+    run = new BackupTransfer(context, threads, state, cluster, receivers, this::onEnded);
     run.start();
   }
 

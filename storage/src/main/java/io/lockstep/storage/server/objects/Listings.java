@@ -11,6 +11,7 @@ import io.lockstep.storage.store.OccupiedBlocks;
 import io.lockstep.storage.store.Relatives;
 import io.lockstep.storage.store.ReplicaDb;
 import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.storage.store.ReservedSpace;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ObjectState;
@@ -78,7 +79,7 @@ public final class Listings {
   private ObjectState.Builder withBlocks(ObjectKey key, ObjectState object) throws IOException {
     OccupiedBlocks.Total total =
         object.getExists() && layers.inline().stat(key) == null
-            ? OccupiedBlocks.ofFile(layers, key, directories.object(key), object.getSize())
+            ? ReservedSpace.occupied(layers, key, directories.object(key), object.getSize())
             : new OccupiedBlocks.Total(Convert.wholeBlocks(object.getSize()), false);
     return object.toBuilder().setAllocated(total.bytes()).setAllocatedAtMost(total.atMost());
   }

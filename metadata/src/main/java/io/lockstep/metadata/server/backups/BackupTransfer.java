@@ -29,7 +29,7 @@ import java.util.function.Consumer;
  * a block of rows, all daemons get it, and only then is the next one read. A daemon that fails gets
  * no more. Confined to the master agent, but for {@link #read}.
  */
-final class BackupRun {
+final class BackupTransfer {
   private static final int PART_BYTES_MAX = 256 << 10;
   private static final int DAEMONS_AT_ONCE = 8;
 
@@ -49,7 +49,7 @@ final class BackupRun {
    * @param state closed by this run
    * @param then gets the result for each daemon, unless the lead ends before
    */
-  BackupRun(
+  BackupTransfer(
       MasterContext context,
       QueryThreads threads,
       KvStore.Snapshot state,
