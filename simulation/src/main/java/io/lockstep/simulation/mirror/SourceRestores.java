@@ -93,6 +93,11 @@ final class SourceRestores {
         "the restored source",
         END_SECONDS,
         () -> source.masters().isLeading() && sets.stream().allMatch(this::isBack));
+    // Names go until the last set has opened, also one that was never disturbed before.
+    source.await(
+        "all sets of the source to open",
+        END_SECONDS,
+        () -> source.masters().configs().stream().allMatch(SetConfig::open));
   }
 
   private boolean isBack(long set) {
