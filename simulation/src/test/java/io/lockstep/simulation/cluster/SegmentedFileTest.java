@@ -11,7 +11,6 @@ import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.namespace.VolumeInodes;
 import io.lockstep.wire.Replies;
-import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.FindSegments;
@@ -397,7 +396,7 @@ class SegmentedFileTest {
 
     it.second.run(file -> {
       check(file, find(file, "lost+found", "inode-" + reverted), expected);
-      assertThat(file.mount.vfs().attributes(find(file, "file")).getSize()).isZero();
+      hasLostItsName(file);
     });
   }
 
@@ -418,7 +417,7 @@ class SegmentedFileTest {
   }
 
   @Test
-  void sparseFileThatWasDeletedIsEmptyAfterARestore() {
+  void sparseFileThatWasDeletedHasNoNameAfterARestore() {
     spread();
     long backup = it.cluster.masters().appliedIndex();
     it.first.run(file -> {
@@ -427,9 +426,14 @@ class SegmentedFileTest {
     });
     it.restore(backup);
 
-    assertThat(it.second.stat())
-        .returns(it.first.inode(), Attributes::getInode)
-        .returns(0L, Attributes::getSize);
+    it.first.run(SegmentedFileTest::hasLostItsName);
+  }
+
+  private static void hasLostItsName(SizeCase.Program file) throws Outcome {
+    assertThat(BehindCase.list(file.mount, find(file))).doesNotContain("file");
+    assertThat(BehindCase.list(file.mount, find(file, "lost+found", "missing")))
+        .filteredOn(name -> !name.startsWith("."))
+        .hasSize(1);
   }
 
   /** Writes one byte into each of some large segments. */
