@@ -9,6 +9,8 @@ import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.server.names.Mutations;
 import io.lockstep.metadata.server.names.Queries;
 import io.lockstep.replication.writes.FileWrites;
+import io.lockstep.wire.Peer;
+import io.lockstep.wire.message.RefreshInodes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,6 +30,9 @@ class TurnStepsTest extends SharingCase {
   private static final int FIRST_TURNS = 4;
 
   private record Cost(long roundTrips, long entries, long flushes) {}
+
+  /** The entries for post-ops of earlier turns, for which no program waits (P55). */
+  private long tallyEntries;
 
   /** After the longer pause, a mount has released the directory, but its open brings the lease. */
   @ParameterizedTest
@@ -157,21 +162,38 @@ class TurnStepsTest extends SharingCase {
   }
 
   private List<Cost> turns(double pauseSeconds, Function<MountNode, Call<?>> turn) {
+    variants.withPeers((role, peers) -> address -> countingTallies(peers.peer(address)));
     start(3, ROUND_TRIP_NS);
+    tallyEntries = 0;
     List<Cost> costs = new ArrayList<>();
     for (int i = 0; i < TURNS; i++) {
       Call<?> call = turn.apply(mount(i));
       costs.add(on(mount(i), () -> cost(call)));
       pass(pauseSeconds);
     }
+    assertThat(tallyEntries).as("at most one post-op for each turn").isLessThanOrEqualTo(TURNS);
     return costs.subList(FIRST_TURNS, TURNS);
   }
 
+  private Peer countingTallies(Peer peer) {
+    return (request, payload, timeoutNs, onReply) ->
+        peer.call(
+            request,
+            payload,
+            timeoutNs,
+            (reply, answer) -> {
+              RefreshInodes report = request.getRefreshInodes();
+              tallyEntries += report.getTalliesCount() > 0 && report.getUpdatesCount() == 0 ? 1 : 0;
+              onReply.onReply(reply, answer);
+            });
+  }
+
   private Cost cost(Call<?> call) throws Outcome {
-    long before = entries();
+    long before = entries() - tallyEntries;
     awaitedFlushes = 0;
     long startNs = nowNs();
     call.run();
-    return new Cost((closedNs - startNs) / ROUND_TRIP_NS, entries() - before, awaitedFlushes);
+    long entries = entries() - tallyEntries - before;
+    return new Cost((closedNs - startNs) / ROUND_TRIP_NS, entries, awaitedFlushes);
   }
 }

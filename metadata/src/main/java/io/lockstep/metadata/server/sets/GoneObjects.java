@@ -55,13 +55,16 @@ final class GoneObjects {
     this.headsKnown = headsKnown;
   }
 
-  /** A file that was truncated to nothing keeps its object. A seal alone leaves only a record. */
-  static boolean isMissing(Attributes known, @Nullable ObjectState object) {
+  /**
+   * A file that was truncated to nothing keeps its object, or after a heal only its record. A seal
+   * leaves such a record, too, but only an old copy can have missed the writes that followed it.
+   */
+  static boolean isMissing(Attributes known, @Nullable ObjectState object, boolean ofOldCopy) {
     if (object == null || object.getTombstone()) {
       return true;
     }
     boolean blank = !object.getExists() && object.hasSettledSize() && object.getSettledSize() == 0;
-    return blank && !object.hasLabel() && !known.getSegment() && known.getSize() > 0;
+    return ofOldCopy && blank && !object.hasLabel() && !known.getSegment() && known.getSize() > 0;
   }
 
   /** Judges an inode that {@link #isMissing}. */

@@ -418,7 +418,7 @@ final class RestoredObjects {
           break;
         }
         ObjectState object = objects.remove(inode);
-        if (GoneObjects.isMissing(row.getAttributes(), object)) {
+        if (GoneObjects.isMissing(row.getAttributes(), object, record.hasFallbackEpoch())) {
           int judged = gone.items.size();
           ports.read(state -> {
             gone.add(state, row, object != null && object.getTombstone());
