@@ -9,6 +9,7 @@ import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.VolumeRecord;
 import java.util.List;
 
 /**
@@ -27,7 +28,10 @@ public record LastChanges(long index, long urgentIndex) {
     NONE,
     /** The next hourly backup has it. */
     HOURLY,
-    /** The restore of an older backup would lack a volume, or lose snapshots. */
+    /**
+     * The restore of an older backup would lack a volume, have one without replicas, or lose
+     * snapshots.
+     */
     URGENT
   }
 
@@ -79,6 +83,11 @@ public record LastChanges(long index, long urgentIndex) {
             default -> Need.HOURLY;
           };
       case PUBLISH_VOLUME, UNDELETE_VOLUME, FALL_BACK, GIVE_UP_SETS -> Need.URGENT;
+      // A volume that waits for an undelete still has its replicas.
+      case RETIRE_VOLUME ->
+          reply.getVolume().getVolume().getState().equals(VolumeRecord.State.DELETING.name())
+              ? Need.URGENT
+              : Need.HOURLY;
       case ADVANCE_CLONE ->
           reply.getClone().getClone().getPhase() == CloneRecord.Phase.DONE
               ? Need.URGENT

@@ -37,6 +37,7 @@ import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.StartLockdReply;
 import io.lockstep.wire.message.TokenMessage;
 import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import io.lockstep.wire.message.WakeDead;
 import io.lockstep.wire.message.Walk;
 import java.util.ArrayList;
@@ -425,11 +426,12 @@ public final class MasterState {
     if (volume == null || volume.getState() != VolumeRecord.State.LIVE) {
       return Replies.failure(ErrorCode.NOT_FOUND, "there is no replica set " + found.getSet());
     }
-    namespace.doubtObjects(
-        state,
-        catalogue.snapshots(volume.getVolume()).getSnapshotsList(),
-        found.getDoubtedList(),
-        nowNs);
+    VolumeSnapshotsRecord all = catalogue.snapshots(volume.getVolume());
+    long lossy =
+        namespace.doubtObjects(state, all.getSnapshotsList(), found.getDoubtedList(), nowNs);
+    if (lossy > all.getLossyUpTo() && catalogue.level() >= FeatureLevel.SEVENTH) {
+      Catalogue.put(state, volume.getVolume(), all.toBuilder().setLossyUpTo(lossy).build());
+    }
     AdoptObjects.Builder living = found.toBuilder().clearItems();
     for (AdoptObjects.Item item : found.getItemsList()) {
       if (catalogue.isDead(found.getSet(), item.getInode())) {

@@ -21,6 +21,7 @@ import java.util.List;
  */
 final class FoundObjects {
   static final String DIRECTORY = "lost+found";
+  static final String NAME_PREFIX = "inode-";
   static final int DIRECTORY_MODE = 0700;
   private static final int FILE_MODE = 0600;
 
@@ -210,7 +211,7 @@ final class FoundObjects {
   }
 
   static String nameOf(long inode) {
-    return "inode-" + inode;
+    return NAME_PREFIX + inode;
   }
 
   private Inode directory() {

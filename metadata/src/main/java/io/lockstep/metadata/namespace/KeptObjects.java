@@ -129,18 +129,27 @@ final class KeptObjects {
     return !empty;
   }
 
-  /** The snapshots that have their bytes in this file or kept object lose them (P34). */
-  void doubt(long id) {
+  /**
+   * The snapshots that have their bytes in this file or kept object lose them (P34). Returns the
+   * newest snapshot that may be among them; 0 = none loses a byte.
+   */
+  long doubt(long id) {
     long wanted = wantedBy(state, snapshots, id);
     Change change = new Change(state, now);
     Inode inode = change.inode(id);
+    boolean hasBytes = inode != null && inode.size() > 0;
     if (wanted != 0) {
       giveUpCopy(id);
       put(wanted, id, KeptObjectRecord.newBuilder().setWhole(true).build());
     } else if (inode != null && inode.isDead()) {
       inode.doubt();
       change.save();
+      // A kept object does not name its snapshot. An orphan belongs to none.
+      if (!snapshots.isEmpty() && state.get(KeyLayout.orphan(id)) == null) {
+        wanted = snapshots.getLast().getSnapshot();
+      }
     }
+    return hasBytes ? wanted : 0;
   }
 
   /** Why one of these copies can never be made, for people. */

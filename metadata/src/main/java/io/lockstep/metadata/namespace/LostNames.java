@@ -7,6 +7,7 @@ import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.FoundFilesRow;
 import io.lockstep.wire.message.LostNamesRow;
 import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.RenameEntry;
@@ -36,6 +37,7 @@ public final class LostNames {
 
   private static final String LIST = "missing";
   private static final int PATHS_SHOWN = 3;
+  private static final int COUNTED_MAX = 100;
   private static final ByteString TO_ROOT = ByteString.copyFromUtf8("../..");
   private static final ByteString CUT = ByteString.copyFromUtf8("...");
 
@@ -228,6 +230,24 @@ public final class LostNames {
           return row.getSomePathsCount() < PATHS_SHOWN;
         });
     return Optional.of(row.build());
+  }
+
+  /** Empty if no file in {@code lost+found} still has the name that a restore has given it. */
+  public Optional<FoundFilesRow> foundFiles() {
+    Inode found = directory(root, FoundObjects.DIRECTORY);
+    if (found == null) {
+      return Optional.empty();
+    }
+    FoundFilesRow.Builder row =
+        FoundFilesRow.newBuilder().setDirectory(rows.path(found).substring(1).toStringUtf8());
+    state.scan(
+        KeyLayout.name(found.id(), ByteString.copyFromUtf8(FoundObjects.NAME_PREFIX)),
+        (_, _) -> {
+          row.setMore(row.getCount() == COUNTED_MAX);
+          row.setCount(Math.min(COUNTED_MAX, row.getCount() + 1));
+          return !row.getMore();
+        });
+    return row.getCount() == 0 ? Optional.empty() : Optional.of(row.build());
   }
 
   private @Nullable Inode directory(@Nullable Inode parent, String name) {

@@ -415,10 +415,18 @@ public final class Namespace {
     return done;
   }
 
-  /** Internal. These objects may have changed or gone, so no snapshot may use them (P34). */
-  public void doubtObjects(
+  /**
+   * These objects may have changed or gone, so no snapshot may use them (P34). Returns the newest
+   * snapshot that may lose bytes by that; 0 = none.
+   */
+  public long doubtObjects(
       KvTransaction transaction, List<SnapshotRecord> snapshots, List<Long> objects, long nowNs) {
-    objects.forEach(new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs))::doubt);
+    KeptObjects kept = new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs));
+    long newest = 0;
+    for (long object : objects) {
+      newest = Math.max(newest, kept.doubt(object));
+    }
+    return newest;
   }
 
   /** Internal. The files that have had no name yet, and may still get one. */

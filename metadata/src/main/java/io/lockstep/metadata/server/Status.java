@@ -27,11 +27,13 @@ import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SessionRow;
+import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.StallRow;
 import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeReply;
 import io.lockstep.wire.message.VolumeRow;
+import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import io.lockstep.wire.message.WrongSizeRow;
 import java.util.HashSet;
 import java.util.List;
@@ -100,8 +102,11 @@ final class Status {
           for (VolumeRow.Builder volume : status.getVolumesBuilderList()) {
             // The list of a mirror is that of its source, and only the source can end it.
             if (!volume.getMirror()) {
-              new LostNames(state, volume.getRoot()).row().ifPresent(volume::setLostNames);
+              LostNames lost = new LostNames(state, volume.getRoot());
+              lost.row().ifPresent(volume::setLostNames);
+              lost.foundFiles().ifPresent(volume::setFoundFiles);
             }
+            volume.setLossySnapshot(newestLossy(catalogue.snapshots(volume.getVolume())));
           }
           for (SessionRecord session : catalogue.sessions()) {
             status.addSessions(row(catalogue, session, nowNs));
@@ -110,6 +115,15 @@ final class Status {
           return Reply.newBuilder().setClusterStatus(status).build();
         });
     return reply == null ? CLOSED : reply;
+  }
+
+  private static String newestLossy(VolumeSnapshotsRecord all) {
+    return all.getSnapshotsList().reversed().stream()
+        .filter(each -> each.getSnapshot() <= all.getLossyUpTo())
+        .filter(each -> each.getState() == SnapshotRecord.State.READY && !each.getRestored())
+        .map(SnapshotRecord::getName)
+        .findFirst()
+        .orElse("");
   }
 
   /** No command, metric or alert shall fail for a volume that nobody wants any more (P48). */

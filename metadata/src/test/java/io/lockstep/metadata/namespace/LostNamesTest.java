@@ -7,11 +7,13 @@ import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.namespace.LostNames.Loss;
 import io.lockstep.metadata.namespace.LostNames.Name;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FoundFilesRow;
 import io.lockstep.wire.message.LostNamesRow;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
@@ -71,6 +73,23 @@ class LostNamesTest {
     assertThat(list(plan(names -> names.names(lost, 10))).getSomePaths(0).toStringUtf8())
         .startsWith("...")
         .endsWith("d/deep");
+  }
+
+  @Test
+  void onlyFilesWithoutTheirNamesCountAsFound() {
+    assertThat(this.<Optional<FoundFilesRow>>plan(LostNames::foundFiles)).isEmpty();
+    long found = tree.directory(tree.root, "lost+found");
+    tree.directory(found, "missing");
+    tree.file(found, "renamed");
+    assertThat(this.<Optional<FoundFilesRow>>plan(LostNames::foundFiles)).isEmpty();
+
+    FoundFilesRow.Builder row = FoundFilesRow.newBuilder().setDirectory("lost+found").setCount(100);
+    for (int inode = 0; inode < 100; inode++) {
+      tree.file(found, FoundObjects.nameOf(inode));
+    }
+    assertThat(plan(LostNames::foundFiles).orElseThrow()).isEqualTo(row.build());
+    tree.file(found, FoundObjects.nameOf(100));
+    assertThat(plan(LostNames::foundFiles).orElseThrow()).isEqualTo(row.setMore(true).build());
   }
 
   /** Makes the two directories, and then the links. */

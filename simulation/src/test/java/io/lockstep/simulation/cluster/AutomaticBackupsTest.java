@@ -14,9 +14,11 @@ import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.CreateVolume;
+import io.lockstep.wire.message.DeleteVolume;
 import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.VolumeRow;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -70,6 +72,26 @@ class AutomaticBackupsTest {
       it.cluster.storages().get(2).start();
       it.pass(SOON_SECONDS);
       assertThat(newest(it, 2).index()).isGreaterThanOrEqualTo(changes(it).urgentIndex());
+    }
+  }
+
+  @Test
+  void endOfAVolumeIsUrgentButNotItsWaitForAnUndelete() throws IOException {
+    try (SizeCase it = started(FeatureLevel.HIGHEST)) {
+      it.first.run(file -> file.write(0, "x").fsync());
+      it.cluster.mounts().forEach(mount -> mount.host().crash());
+      it.pass(SOON_SECONDS);
+      long before = it.cluster.masters().appliedIndex();
+      DeleteVolume.Builder delete =
+          DeleteVolume.newBuilder().setName(Cluster.VOLUME).setForce(true);
+      VolumeRow deleted =
+          order(it, Request.newBuilder().setDeleteVolume(delete)).getVolume().getVolume();
+      assertThat(changes(it).urgentIndex()).isLessThan(before);
+
+      delete.setVolume(deleted.getVolume()).setDeletion(deleted.getDeletion().getId());
+      order(it, Request.newBuilder().setDeleteVolume(delete.setNow(true)));
+      it.pass(SOON_SECONDS);
+      assertThat(newest(it, 0).index()).isGreaterThan(before);
     }
   }
 

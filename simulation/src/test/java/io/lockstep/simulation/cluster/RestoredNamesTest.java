@@ -137,6 +137,8 @@ class RestoredNamesTest {
                   "new"));
       assertThat(listed()).containsExactlyInAnyOrder("deleted", "link", "replaced");
     }
+    Reply status = ask(Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()));
+    assertThat(status.getClusterStatus().getVolumes(0).getFoundFiles().getCount()).isEqualTo(1);
     assertThat(ask(Request.newBuilder().setListEvents(ListEvents.getDefaultInstance())).toString())
         .containsOnlyOnce("files-lost");
     assertThat(listedInStatus()).isEqualTo(3);

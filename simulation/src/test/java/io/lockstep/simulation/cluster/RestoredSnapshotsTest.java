@@ -9,6 +9,7 @@ import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CloneSnapshot;
+import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
 import io.lockstep.wire.message.Reply;
@@ -81,6 +82,7 @@ class RestoredSnapshotsTest {
     restore(backUp());
     save("other", "next");
     assertThat(List.of(read("s", "file"), read("s", "other"))).containsExactly("old", "same");
+    assertThat(lossySnapshot()).isEmpty();
     assertThat(revert().getPhase()).isEqualTo(RevertRecord.Phase.DONE);
   }
 
@@ -92,6 +94,7 @@ class RestoredSnapshotsTest {
     save("file", "end");
     assertThat(List.of(read("s", "file"), read("s", "other"), read("t", "file")))
         .containsExactly(LOST, "same", "new");
+    assertThat(lossySnapshot()).isEqualTo("s");
     assertThat(revert().getFailure()).contains("file cannot be copied", "metadata restore");
   }
 
@@ -104,6 +107,7 @@ class RestoredSnapshotsTest {
     it.pass(10);
     restore(backup);
     assertThat(List.of(read("s", "file"), read("s", "other"))).containsExactly(LOST, "same");
+    assertThat(lossySnapshot()).isEqualTo("s");
     orderClone();
     it.pass(5);
     assertThat(snapshots().getClones(0).getFailure()).contains("metadata restore");
@@ -148,6 +152,11 @@ class RestoredSnapshotsTest {
     // By now, the old bytes have a high epoch.
     restore(backup);
     assertThat(read("t", "file")).isEqualTo("NOT_FOUND");
+  }
+
+  private String lossySnapshot() {
+    Reply reply = order(Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()));
+    return reply.getClusterStatus().getVolumes(0).getLossySnapshot();
   }
 
   private Runnable backUp() {

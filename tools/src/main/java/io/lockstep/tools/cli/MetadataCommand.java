@@ -326,10 +326,11 @@ final class MetadataCommand extends CommandGroup {
           Locale.ROOT,
           "%s has the names of %s, for cluster %016x: now start the master%n"
               + "(%s).%n"
-              + "Then start the other masters in the same way, without a restore: they join this one.%n"
+              + "If the cluster had other masters, start them in the same way, without a restore: they join this one.%n"
               + "One that still has its former directory first needs: lockstep master repair --force --data DIR%n"
               + "Files that were created since then will be in lost+found of their volume.%n"
-              + "Snapshots lose the files that were changed since then. Those that snapshot list shows as restored can only be deleted.%n",
+              + "A file that was written to since then may be unreadable in snapshots: doctor says in which.%n"
+              + "Snapshots that snapshot list shows as restored can only be deleted.%n",
           data,
           restore.taken(),
           cluster,

@@ -45,6 +45,7 @@ public final class Precautions {
         .forEach(row -> found.add(fewReplicas(row, cluster)));
     BackupFindings.failing(answers.status().getAutomaticBackups(), cluster).ifPresent(found::add);
     shortOfHeap(answers.status()).ifPresent(found::add);
+    found.addAll(RestoreFindings.notes(answers.status(), cluster));
     answers.status().getHeldVolumesList().forEach(row -> found.add(held(row, cluster)));
     try {
       unfitRebuild(forecastLosses(connection)).ifPresent(found::add);

@@ -6,7 +6,9 @@ import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.AwaitedDaemon;
 import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForkedReplica;
+import io.lockstep.wire.message.FoundFilesRow;
 import io.lockstep.wire.message.LostNamesRow;
 import io.lockstep.wire.message.SetConfigMessage;
 import io.lockstep.wire.message.VolumeRow;
@@ -20,6 +22,8 @@ import java.util.stream.Collectors;
 
 /** Says what the volumes of a restored master wait for, and what they have lost. Immutable. */
 final class RestoreFindings {
+  private static final String CLOSED = "is closed: its files can be neither read nor written";
+
   private RestoreFindings() {}
 
   /**
@@ -41,7 +45,11 @@ final class RestoreFindings {
       if (!forked.isEmpty()) {
         found.add(forked(volume, forked, cluster));
       }
-      if (!awaited.isEmpty()) {
+      long absent =
+          volume.getSetsList().stream().filter(set -> isAbsent(status, set, awaited)).count();
+      if (absent > 0) {
+        found.add(absent(volume, absent, cluster));
+      } else if (!awaited.isEmpty()) {
         found.add(closed(volume, awaited, cluster));
       } else if (volume.getMissingSets() > 0) {
         found.add(incomplete(volume, cluster));
@@ -51,6 +59,90 @@ final class RestoreFindings {
       }
     }
     return found;
+  }
+
+  /** What a restore has left for people to look at, though the volumes work. */
+  static List<Finding> notes(ClusterStatusReply status, String cluster) {
+    List<Finding> notes = new ArrayList<>();
+    for (VolumeRow volume : status.getVolumesList()) {
+      if (volume.hasFoundFiles()) {
+        notes.add(nameless(volume));
+      }
+      if (!volume.getLossySnapshot().isEmpty()) {
+        notes.add(lossySnapshots(volume, cluster));
+      }
+    }
+    return notes;
+  }
+
+  private static Finding nameless(VolumeRow volume) {
+    FoundFilesRow files = volume.getFoundFiles();
+    return new Finding(
+        "volume " + volume.getName(),
+        "has %s%d %s in %s"
+            .formatted(
+                files.getMore() ? "more than " : "",
+                files.getCount(),
+                files.getCount() == 1 ? "file without its name" : "files without their names",
+                files.getDirectory()),
+        "the restored metadata backup did not have these names, so each file is called inode-NUMBER",
+        "in a mount of the volume, move them to their places, or delete them");
+  }
+
+  private static Finding lossySnapshots(VolumeRow volume, String cluster) {
+    return new Finding(
+        "volume " + volume.getName(),
+        "has lost files of its snapshots, perhaps in "
+            + volume.getLossySnapshot()
+            + " and all older ones",
+        "a metadata restore or volume accept-old has found their bytes changed or gone, so reading them there fails with EIO, and such a snapshot cannot be reverted to or cloned",
+        "copy the files that you need from .snapshots, and then delete those snapshots: see lockstep snapshot list "
+            + volume.getName()
+            + cluster);
+  }
+
+  /** Whether all daemons that a restored set waits for are running, and no daemon has a replica. */
+  private static boolean isAbsent(
+      ClusterStatusReply status, SetConfigMessage set, List<AwaitedDaemon> awaited) {
+    // A restored set has epoch 0 until its replicas are found (P31).
+    if (set.getEpoch() != 0) {
+      return false;
+    }
+    Set<ByteString> running =
+        status.getDaemonsList().stream()
+            .filter(daemon -> daemon.getAlive() && !daemon.hasDown())
+            .map(DaemonRow::getDaemon)
+            .collect(Collectors.toSet());
+    return set.getMembersList().stream().allMatch(member -> running.contains(member.getDaemon()))
+        && awaited.stream().allMatch(row -> running.contains(row.getDaemon()))
+        && status.getDaemonsList().stream()
+            .flatMap(daemon -> daemon.getReplicasList().stream())
+            .noneMatch(replica -> replica.getSet() == set.getSet());
+  }
+
+  private static Finding absent(VolumeRow volume, long sets, String cluster) {
+    // A deletion would destroy the sets that are still there.
+    boolean all = sets == volume.getSetsCount();
+    return new Finding(
+        "volume " + volume.getName(),
+        CLOSED + part(volume, sets),
+        "the storage daemons that the restored backup names are running, but have no replica of "
+            + (all
+                ? "it: after the backup, the volume was probably destroyed, or else it has moved to daemons that are off"
+                : "those sets: after the backup, they have probably moved to daemons that are off"),
+        "start all other storage daemons, also those that are newer than the backup"
+            + (all
+                ? "; if there are none, unmount the volume, and remove what is left of it: lockstep volume delete "
+                    + volume.getName()
+                    + " --now --force"
+                    + cluster
+                : ""));
+  }
+
+  private static String part(VolumeRow volume, long sets) {
+    return sets == volume.getSetsCount()
+        ? ""
+        : ", in " + sets + " of its " + volume.getSetsCount() + " replica sets";
   }
 
   private static Finding lost(VolumeRow volume) {
@@ -115,10 +207,6 @@ final class RestoreFindings {
     String names =
         Words.some(awaited.stream().map(AwaitedDaemon::getName).distinct().sorted().toList());
     long closed = awaited.stream().map(AwaitedDaemon::getSet).distinct().count();
-    String part =
-        closed == volume.getSetsCount()
-            ? ""
-            : ", in " + closed + " of its " + volume.getSetsCount() + " replica sets";
     String otherwise =
         awaited.stream()
             .filter(AwaitedDaemon::getDispensable)
@@ -132,7 +220,7 @@ final class RestoreFindings {
             .orElse("");
     return new Finding(
         "volume " + volume.getName(),
-        "is closed: its files can be neither read nor written" + part,
+        CLOSED + part(volume, closed),
         "the master was restored from a backup, and waits for "
             + names
             + ", which may have the newest writes",

@@ -53,7 +53,10 @@ public record UndoableRevert(
     err.println(Words.oneLine(changes(goal)));
     String wayBack = "lockstep snapshot revert " + volume + " " + undo;
     if (failure == null) {
-      err.println("the present state is in snapshot " + undo + ", which stays for up to a day");
+      err.println(
+          "the present state is in snapshot "
+              + undo
+              + ", which stays for up to a day, unless the revert fails");
     } else {
       confirmation.require(
           "no snapshot of the present state was made ("
