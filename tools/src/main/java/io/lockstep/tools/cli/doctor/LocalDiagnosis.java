@@ -213,9 +213,11 @@ public final class LocalDiagnosis {
       return finding;
     }
     if (Files.notExists(data)) {
-      return finding
-          .because("its directory " + data + " is gone")
-          .after("put it back; if it is lost for good");
+      Finding gone = finding.because("its directory " + data + " is gone");
+      return LostMetadata.withoutMajority(directory)
+          .filter(_ -> cluster == null && directory.masters().contains(role))
+          .map(next -> new Finding(gone.about(), gone.state(), gone.why(), next))
+          .orElse(gone.after("put it back; if it is lost for good"));
     }
     if (down != null) {
       Finding told =

@@ -11,6 +11,7 @@ import io.lockstep.tools.disks.FoundBackup;
 import io.lockstep.tools.disks.StoredDaemon;
 import io.lockstep.tools.machine.KnownMasters;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -37,6 +38,20 @@ public final class LostMetadata {
                 backup,
                 "start the masters, or mend the network; if the metadata was restored on another server: lockstep cluster start --masters ADDRESS",
                 known.own()));
+  }
+
+  /** The way back for a quickstart that has some of its masters, but too few for an election. */
+  static Optional<String> withoutMajority(ClusterDirectory directory) {
+    List<Path> all = directory.masters().stream().map(directory::data).toList();
+    List<Path> left = all.stream().filter(Files::exists).toList();
+    if (left.isEmpty() || 2 * left.size() > all.size()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        ("put it back; if it is lost for good, too few masters are left, so give up the last changes that only"
+                + " the lost ones have: lockstep quickstart stop --dir %1$s, then lockstep metadata restore"
+                + " %2$s --data %2$s, then lockstep quickstart --dir %1$s")
+            .formatted(Shell.quote(directory.top()), Shell.quote(left.getFirst())));
   }
 
   /**

@@ -9,6 +9,7 @@ import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
@@ -106,6 +107,8 @@ public final class NextStep {
     try {
       List<ClusterDirectory> quickstarts = new ArrayList<>(ClusterDirectory.started());
       quickstarts.addAll(ClusterDirectory.machines());
+      // A client of a former cluster may know the same address.
+      quickstarts.sort(Comparator.comparing(ClusterDirectory::isClient));
       if (directory != null) {
         quickstarts.add(0, new ClusterDirectory(directory));
       }

@@ -99,6 +99,18 @@ class LostMetadataTest {
   }
 
   @Test
+  void quickstartWithOneOfThreeMastersIsRestoredFromThatOne() throws Exception {
+    Files.createFile(top.resolve("master-2-port"));
+    Files.createFile(top.resolve("master-3-port"));
+    Path last = Files.createDirectory(top.resolve("master-3"));
+
+    assertThat(LostMetadata.withoutMajority(directory).orElseThrow())
+        .contains("metadata restore " + last + " --data " + last);
+    Files.createDirectory(top.resolve("master"));
+    assertThat(LostMetadata.withoutMajority(directory)).isEmpty();
+  }
+
+  @Test
   void handMadeClusterIsFoundBesideItsSecret() throws Exception {
     Path backup = backup("disk", CLUSTER, 1);
 
