@@ -121,7 +121,7 @@ class OneDaemonTest extends StorageCase {
   }
 
   @Test
-  void fullDiskHasAWriteRepeatedWhileRoomCanCome() throws Exception {
+  void fullDiskHasAWriteRepeatedWhileEnoughRoomCanCome() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       cluster.stopDaemon(1);
       cluster.reserve(Long.MAX_VALUE / 4);
@@ -130,11 +130,11 @@ class OneDaemonTest extends StorageCase {
       cluster.adopt(false, 1);
       Callable<ErrorCode> write =
           () -> cluster.call(1, cluster.write(2, LEASE, 1, 0), Payload.of(filled(1, 1))).code();
-      cluster.roomCanCome = true;
+      cluster.comingBytes = Long.MAX_VALUE / 2;
       Await.until("the write is to be repeated", () -> write.call() == ErrorCode.BUSY);
       Await.until("the daemon has asked for room", () -> cluster.roomWasAwaited);
       assertThat(cluster.stat(1, 2).getDirty()).isFalse();
-      cluster.roomCanCome = false;
+      cluster.comingBytes = 1 << 20;
       Await.until("the write fails", () -> write.call() == ErrorCode.NO_SPACE);
     }
   }

@@ -21,6 +21,7 @@ import io.lockstep.wire.message.AdoptConfig;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.DaemonHeartbeatReply;
 import io.lockstep.wire.message.DeleteObjects;
+import io.lockstep.wire.message.DiskRoom;
 import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.HashObject;
 import io.lockstep.wire.message.ListMarks;
@@ -95,7 +96,7 @@ final class TestCluster implements AutoCloseable {
   private final Set<String> notes = ConcurrentHashMap.newKeySet();
 
   /** What the master answers to heartbeats, and has heard in them. */
-  volatile boolean roomCanCome;
+  volatile long comingBytes;
 
   volatile boolean roomWasAwaited;
   volatile List<String> revoked = List.of();
@@ -357,7 +358,7 @@ final class TestCluster implements AutoCloseable {
             Reply.newBuilder()
                 .setDaemonHeartbeat(
                     DaemonHeartbeatReply.newBuilder()
-                        .setRoomCanCome(roomCanCome)
+                        .setComingRoom(DiskRoom.newBuilder().setBytes(comingBytes))
                         .addAllRevoked(revoked))
                 .build());
       }
