@@ -72,6 +72,7 @@ class LincheckTest {
           "replication.writes.OwnershipEnds",
           "storage.server.objects.BatchReply",
           "storage.store.BufferPool",
+          "storage.store.ComingRoom",
           "storage.store.LinkedLayers",
           "storage.store.Loans",
           "storage.store.DiskSpace",
@@ -101,6 +102,7 @@ class LincheckTest {
           "metadata.raft.ElectionBackoff",
           "wire.master.Leader",
           "storage.server.objects.BatchReply",
+          "storage.store.ComingRoom",
           "storage.store.DiskSpace");
 
   /**

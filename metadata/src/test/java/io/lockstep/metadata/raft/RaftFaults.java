@@ -1,5 +1,6 @@
 package io.lockstep.metadata.raft;
 
+import java.time.Duration;
 import io.lockstep.core.Await;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
@@ -169,7 +170,7 @@ final class RaftFaults implements RealMasters.Observer, AutoCloseable {
         line.append("; ").append(name).append(drawFaults(name, chances, isFirst));
       }
       story.add(line.toString());
-      Thread.sleep(timeMs);
+      Await.during(Duration.ofMillis(timeMs), () -> {});
     }
     List<String> cut = leaderFirst.stream().filter(this::drawPowerCut).toList();
     story.add("power cut of " + cut);
