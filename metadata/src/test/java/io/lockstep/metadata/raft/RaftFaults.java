@@ -1,6 +1,5 @@
 package io.lockstep.metadata.raft;
 
-import java.time.Duration;
 import io.lockstep.core.Await;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
@@ -13,6 +12,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetHealRate;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -6,21 +6,33 @@ import org.jetbrains.lincheck.datastructures.Operation;
 
 /** The operations that Lincheck runs on {@link ComingRoom}: writes wait while heartbeats pass. */
 public class ComingRoomOperations {
+  private static final Room SMALL = Room.ofBytes(1);
+  private static final Room LARGE = Room.ofBytes(2);
+
   private final ComingRoom room = new ComingRoom();
 
   public ComingRoomOperations() {
-    onTold(true);
+    hearOfMuch();
   }
 
   @Operation
-  public void onTold(boolean enough) {
-    room.onTold(Room.ofBytes(enough ? 2 : 1), Map.of(), 0);
+  public void hearOfMuch() {
+    room.onTold(LARGE, Map.of(), 0);
   }
 
   @Operation
-  public boolean tryAwait(boolean large) {
-    Room wanted = Room.ofBytes(large ? 2 : 1);
-    return room.tryAwait(wanted, wanted, 0);
+  public void hearOfLittle() {
+    room.onTold(SMALL, Map.of(), 0);
+  }
+
+  @Operation
+  public boolean awaitLarge() {
+    return room.tryAwait(LARGE, LARGE, 0);
+  }
+
+  @Operation
+  public boolean awaitSmall() {
+    return room.tryAwait(SMALL, SMALL, 0);
   }
 
   @Operation
