@@ -114,6 +114,7 @@ class StoredClustersIT extends ClusterCase {
 
   /** A long test checks all this in the last release. */
   @Test
+  @Tag("soak")
   void clusterWithSeveralSetsAQuotaAndAcls() throws Exception {
     unpack("e24f1d5c");
     Path demo = opensWhole();
@@ -129,6 +130,7 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void clusterWithInlineObjectsFlagsClassesAndHugeFiles() throws Exception {
     unpack("edd789db");
     hasAllOfTheFourthLevel(opensWhole());
@@ -374,10 +376,14 @@ class StoredClustersIT extends ClusterCase {
     TestCluster.Said ask(String... words) throws Exception;
   }
 
-  /** Asks until the rows are there, too: those of locks and marks come a moment late. */
+  /**
+   * Asks until the rows are there, too: those of locks and marks come a moment late. A command that
+   * makes something answers only once, so a failure also shows what the first answer lacked.
+   */
   private void answers(String file, CommandLine commands) {
     for (Map.Entry<String, JsonNode> released : released(file).properties()) {
       String[] words = (released.getKey() + " --output=json").split(" ");
+      Set<String> lackedFirst = new TreeSet<>();
       Await.untilAsserted(() -> {
         TestCluster.Said said = commands.ask(words);
         Set<String> missing = keys("", released.getValue());
@@ -386,7 +392,16 @@ class StoredClustersIT extends ClusterCase {
         missing.removeIf(key -> key.startsWith(".counters."));
         // The releases contradict each other here: the later one has names.
         missing.remove("[].missedBy[] is NUMBER");
-        assertThat(missing).as("%s: %s", released.getKey(), said.err()).isEmpty();
+        // Of a new volume, this is null until the daemons' next heartbeat.
+        if (Set.of("create", "clone").contains(words[1])) {
+          missing.remove(".takenBytes is NUMBER");
+        }
+        if (lackedFirst.isEmpty()) {
+          lackedFirst.addAll(missing);
+        }
+        assertThat(missing)
+            .as("%s: first lacked %s, and now %s", released.getKey(), lackedFirst, said.err())
+            .isEmpty();
       });
     }
   }
