@@ -112,8 +112,10 @@
       keep only 48 MiB for compiled code, which all tests of a module share.
     -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
-    <!-- A JVM for each core. The tests with processes (-Pit) have the machine to themselves. -->
+    <!-- A JVM for each core. The tests with processes (-Pit) run in one JVM. -->
     <test.forks>1C</test.forks>
+    <!-- The gate runs them in two lanes side by side, each with a Maven of its own. -->
+    <test.lane>1</test.lane>
     <!-- Tests with these tags are for long runs only. -DexcludedGroups=none runs them, too. -->
     <excludedGroups>soak,long</excludedGroups>
     <!-- What a test prints is in target/surefire-reports or target/failsafe-reports. -->
@@ -432,6 +434,8 @@
             <argLine>${test.jvm} ${test.compiler}</argLine>
             <!-- Classes that share a cluster come in the same order on every machine. -->
             <runOrder>alphabetical</runOrder>
+            <tempDir>failsafe-${test.lane}</tempDir>
+            <summaryFile>${project.build.directory}/failsafe-reports/summary-${test.lane}.xml</summaryFile>
             <!-- As the launcher does, for commands that run inside the tests' JVM. -->
             <environmentVariables>
               <LOCKSTEP_HOME>${maven.multiModuleProjectDirectory}</LOCKSTEP_HOME>
