@@ -43,19 +43,8 @@ final class Once {
    * answer (P11).
    */
   Request number(MasterClient master, Request change) throws Outcome {
-    // Each process proposes other leases, and may derive the caller's rights in another way.
-    Request.Builder same = change.toBuilder();
-    if (same.hasSetAttributes()) {
-      same.getSetAttributesBuilder().setCaller(Caller.getDefaultInstance());
-    }
-    int checksum =
-        Checksums.crc32c(
-            same.clearFoundNamesLease()
-                .clearFileLease()
-                .clearFileLeaseMode()
-                .build()
-                .toByteArray());
-    boolean repeated = inherited && slot.checksum.get() == checksum;
+    int checksum = checksum(change.toBuilder());
+    boolean repeated = inherited && (slot.checksum.get() == checksum || isOtherTry(change));
     inherited = false;
     if (!repeated) {
       note(master, checksum);
@@ -63,6 +52,25 @@ final class Once {
       throw new Outcome(ErrorCode.IO_ERROR, "the session has ended that may have made this change");
     }
     return master.numbered(change, slot.sequence.get());
+  }
+
+  private static int checksum(Request.Builder same) {
+    // Each process proposes other leases, and may derive the caller's rights in another way.
+    if (same.hasSetAttributes()) {
+      same.getSetAttributesBuilder().setCaller(Caller.getDefaultInstance());
+    }
+    return Checksums.crc32c(
+        same.clearFoundNamesLease().clearFileLease().clearFileLeaseMode().build().toByteArray());
+  }
+
+  /** Each process decides anew whether it first tries a rename without replacing (P59). */
+  private boolean isOtherTry(Request change) {
+    if (!change.hasRenameEntry()) {
+      return false;
+    }
+    Request.Builder other = change.toBuilder();
+    other.getRenameEntryBuilder().setNoReplace(!change.getRenameEntry().getNoReplace());
+    return checksum(other) == slot.checksum.get();
   }
 
   private void note(MasterClient master, int checksum) throws Outcome {

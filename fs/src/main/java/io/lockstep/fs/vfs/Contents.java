@@ -4,6 +4,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.client.ReplicationClient;
+import io.lockstep.replication.client.SyncState;
 import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.replication.losses.LostWrites;
 import io.lockstep.replication.members.FileId;
@@ -52,6 +53,21 @@ public interface Contents {
       @Override
       public long syncAll() throws Outcome {
         return client.syncAll();
+      }
+
+      @Override
+      public SyncState syncState(long inode) {
+        return client.implicitSyncs().state(inode);
+      }
+
+      @Override
+      public void expectSync(long inode) {
+        client.implicitSyncs().expect(inode);
+      }
+
+      @Override
+      public void sync(Attributes file) throws Outcome {
+        client.implicitSyncs().sync(file);
       }
 
       @Override
@@ -247,6 +263,17 @@ public interface Contents {
   default long syncAll() throws Outcome {
     return 0;
   }
+
+  /** Whether the bytes of a file are durable. Never blocks. */
+  default SyncState syncState(long inode) {
+    return SyncState.SYNCED;
+  }
+
+  /** Announces a {@link #sync}, which can make it cheaper. Never blocks. */
+  default void expectSync(long inode) {}
+
+  /** Waits until the bytes of a file are durable. Fails while it has an unreported loss (P45). */
+  default void sync(Attributes file) throws Outcome {}
 
   /** Internal. False if no descriptor of the file has to do with lost writes. */
   default boolean hasHadLoss(long inode) {

@@ -64,6 +64,7 @@ public final class Vfs implements AutoCloseable {
   private final Lookups lookups;
   private final NameChanges changes;
   private final WriteBehind behind;
+  private final Renames renames;
   private final MountSync rootSync;
 
   /** Reports losses on its own, because sync(2) comes this way, too, and ignores errors. */
@@ -109,6 +110,7 @@ public final class Vfs implements AutoCloseable {
     this.inodes = lookups.inodes();
     this.changes = new NameChanges(this.master, names, contents::onUnlinked);
     this.behind = new WriteBehind(this.master, contents, names, inodes, changes);
+    this.renames = new Renames(this.master.clock(), contents, lookups, changes);
     this.rootSync = new MountSync(behind, contents, options.root());
     this.filesystemSync = new MountSync(behind, contents, options.root());
     Opener opener = new Opener(this.master, contents, lookups, names, changes, behind, openInodes);
@@ -411,14 +413,7 @@ public final class Vfs implements AutoCloseable {
       RenameMode mode)
       throws Outcome {
     Backlog earlier = master.backlog();
-    // A file that replaces another one must have its bytes.
-    behind.awaitAll();
-    checkEntry(parent, name);
-    checkEntry(newParent, newName);
-    if (behind.hasLosses()) {
-      behind.checkNotLost(lookup(parent, name).getInode());
-    }
-    RenameEntry.Builder rename =
+    RenameEntry rename =
         RenameEntry.newBuilder()
             .setParent(parent)
             .setName(name)
@@ -427,8 +422,17 @@ public final class Vfs implements AutoCloseable {
             .setNoReplace(mode.noReplace())
             .setExchange(mode.exchange())
             .setWhiteout(mode.whiteout())
-            .setCaller(caller);
-    return changes.send(Request.newBuilder().setRenameEntry(rename), earlier).getRenameEntry();
+            .setCaller(caller)
+            .build();
+    renames.announce(rename);
+    // A file that replaces another one must have its bytes.
+    behind.awaitAll();
+    checkEntry(parent, name);
+    checkEntry(newParent, newName);
+    if (behind.hasLosses()) {
+      behind.checkNotLost(lookup(parent, name).getInode());
+    }
+    return renames.run(rename, earlier);
   }
 
   public Attributes link(Caller caller, long inode, long newParent, ByteString newName)

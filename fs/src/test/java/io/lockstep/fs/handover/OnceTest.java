@@ -17,6 +17,7 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.RenameEntry;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import java.nio.ByteBuffer;
@@ -95,6 +96,20 @@ class OnceTest {
     assertThat(repeated.getSequence()).isEqualTo(5);
     assertThat(repeated.getLowWater()).isEqualTo(5);
     assertThat(send(session(7, 9), change(2, 200)).getSequence()).isEqualTo(10);
+  }
+
+  private static Request rename(long parent, boolean noReplace) {
+    return Request.newBuilder()
+        .setRenameEntry(RenameEntry.newBuilder().setParent(parent).setNoReplace(noReplace))
+        .build();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void bothTriesOfARenameCountAsTheSameChange(boolean noReplace) throws Outcome {
+    assertThat(send(session(7, 4), rename(1, noReplace)).getSequence()).isEqualTo(5);
+    assertThat(send(session(7, 9), rename(1, !noReplace)).getSequence()).isEqualTo(5);
+    assertThat(send(session(7, 9), rename(2, !noReplace)).getSequence()).isEqualTo(10);
   }
 
   @ParameterizedTest

@@ -23,6 +23,7 @@ import io.lockstep.replication.writes.DirectWrite;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Losses;
 import io.lockstep.replication.writes.SetTimes;
+import io.lockstep.replication.writes.SharedSyncs;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
@@ -551,6 +552,17 @@ final class InodeContent implements FileContent {
       throw lost(loss.code());
     }
     check(code);
+  }
+
+  /** Syncs this mount's writes to the first piece together with other files, if that works. */
+  void trySyncAmong(SharedSyncs others) throws Outcome {
+    file.awaitFirstLease();
+    syncs.<Boolean>await(ended -> others.trySync(file, () -> ended.complete(true)));
+  }
+
+  /** As fdatasync(2), but it reports no loss. */
+  void syncBytes() throws Outcome {
+    check(sync(/* times= */ false, /* ofOthers= */ true));
   }
 
   private ErrorCode sync(boolean times, boolean ofOthers) throws Outcome {

@@ -72,6 +72,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private final FileTable table;
   private final OpenContents opened;
   private final Housekeeping housekeeping;
+  private final ImplicitSyncs implicitSyncs;
   private volatile LongConsumer attributesListener = inode -> {};
 
   private final PiggybackedLeases rides = new PiggybackedLeases();
@@ -128,6 +129,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     this.table = new FileTable(engine, quota, rides);
     this.opened = new OpenContents(table, waits, lockSeam.activeFilesMax());
     this.housekeeping = new Housekeeping(engine, table, opened);
+    this.implicitSyncs = new ImplicitSyncs(engine, table, opened);
     this.objects = new ObjectReads(this.session, engine.members);
     this.pushes = new LeasePushes(this.session, rides, table::find, table::isOpen);
     this.wholeFiles = new WholeFiles(this.session, engine.members, lockSeam.coherence());
@@ -301,6 +303,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   /** Internal. */
   public LostWrites lostWrites() {
     return session.lostWrites();
+  }
+
+  /** Internal. */
+  public ImplicitSyncs implicitSyncs() {
+    return implicitSyncs;
   }
 
   /** Reads objects of snapshots. */
