@@ -55,6 +55,12 @@ public final class Limits {
   /** Payload of one frame. */
   public static final int PAYLOAD_BYTES_MAX = 1 << 20;
 
+  /** The write buffers of one mount, together. */
+  public static final long BUFFER_BYTES = 64L << 20;
+
+  /** While a disk has less room, mounts neither buffer writes for it nor write names behind. */
+  public static final long NEARLY_FULL_BYTES = 1L << 30;
+
   /** Separate ranges of a file in one write request. */
   public static final int EXTENTS_MAX = 64;
 

@@ -12,6 +12,7 @@ import io.lockstep.simulation.faults.ClassChurn;
 import io.lockstep.simulation.faults.DiskChurn;
 import io.lockstep.simulation.faults.DiskRollbacks;
 import io.lockstep.simulation.faults.FaultRounds;
+import io.lockstep.simulation.faults.FillingDisks;
 import io.lockstep.simulation.faults.ForgetfulDisk;
 import io.lockstep.simulation.faults.Handovers;
 import io.lockstep.simulation.faults.MasterRollbacks;
@@ -37,8 +38,10 @@ import io.lockstep.simulation.work.AgedFile;
 import io.lockstep.simulation.work.ApplicationPool;
 import io.lockstep.simulation.work.BurstWork;
 import io.lockstep.simulation.work.DescriptorWork;
+import io.lockstep.simulation.work.EchoWork;
 import io.lockstep.simulation.work.ImageWork;
 import io.lockstep.simulation.work.NewFileWork;
+import io.lockstep.simulation.work.ReplaceWork;
 import io.lockstep.simulation.work.ScanWork;
 import io.lockstep.simulation.work.SharedFiles;
 import io.lockstep.simulation.work.SnapshotWatch;
@@ -108,6 +111,8 @@ final class Assembly {
     addIf(
         has(Workload.WATCHED_FILES), () -> new WatchedWork.Board(run, pool, has(Feature.HEALTHY)));
     addIf(has(Workload.DESCRIPTORS), () -> new DescriptorWork.Board(run, pool));
+    addIf(has(Workload.HABITS), () -> new ReplaceWork.Board(pool));
+    addIf(has(Feature.FULL_VOLUME), () -> new EchoWork.Board(pool));
     addIf(has(Workload.AGED_FILE), () -> aged);
     addIf(has(Workload.OUTAGES), () -> new OutageRounds(run));
     addIf(has(Workload.SICK_MACHINE), () -> new SickMachine(run));
@@ -138,6 +143,7 @@ final class Assembly {
     addIf(has(Feature.FORGETFUL_DISK), () -> new ForgetfulDisk(run, faults));
     addIf(has(Feature.MASTER_ROLLBACKS), () -> new MasterRollbacks(run));
     addIf(changesReplicas(), () -> new ReplicaChurn(run));
+    addIf(has(Feature.FULL_VOLUME), () -> new FillingDisks(run));
     // When this part calms, it starts all processes that those above have left down.
     add(faults);
     addIf(

@@ -8,6 +8,7 @@ import static io.lockstep.simulation.Feature.CLONES;
 import static io.lockstep.simulation.Feature.DISK_ROLLBACKS;
 import static io.lockstep.simulation.Feature.DRAINS;
 import static io.lockstep.simulation.Feature.FORGETFUL_DISK;
+import static io.lockstep.simulation.Feature.FULL_VOLUME;
 import static io.lockstep.simulation.Feature.HANDOVERS;
 import static io.lockstep.simulation.Feature.HEALTHY;
 import static io.lockstep.simulation.Feature.MASTER_ROLLBACKS;
@@ -40,6 +41,7 @@ import static io.lockstep.simulation.Feature.UPGRADE;
 import static io.lockstep.simulation.Workload.AGED_FILE;
 import static io.lockstep.simulation.Workload.BURSTS;
 import static io.lockstep.simulation.Workload.DESCRIPTORS;
+import static io.lockstep.simulation.Workload.HABITS;
 import static io.lockstep.simulation.Workload.IMAGES;
 import static io.lockstep.simulation.Workload.LARGE_FILES;
 import static io.lockstep.simulation.Workload.MIRRORS;
@@ -113,6 +115,14 @@ final class Exclusions {
               allBut(RESTORES),
               Set.of(RESTORED_QUOTAS, RESTORED_DELETIONS),
               "elsewhere, QUOTAS and UNDELETE meet a restore in a drill"),
+          new Row(allBut(HABITS), Set.of(FULL_VOLUME), "only these programs ignore close"),
+          new Row(Set.of(HABITS), COMMANDS, "other workloads try them, and some lose writes"),
+          new Row(Set.of(HABITS), DRILLS, "they begin when these programs have ended"),
+          new Row(Set.of(HABITS), FAULTS, "other workloads try them, and some lose writes"),
+          new Row(
+              Set.of(FULL_VOLUME),
+              Set.of(CALL_TIMEOUTS, OTHER_TIMERS),
+              "a deadline may end a session, and with it the buffered writes"),
           new Row(allBut(MIRRORS), Set.of(RESTORED_SOURCES), "no other workload has a mirror"),
           new Row(allBut(LARGE_FILES), Set.of(THIRD_LEVEL), "UPGRADE has the earlier levels"),
           new Row(

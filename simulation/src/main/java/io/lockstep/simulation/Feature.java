@@ -14,6 +14,8 @@ enum Feature {
   HEALTHY(2),
   /** Storage daemons stop in order, and nothing else goes wrong. No call may fail (P3). */
   ONLY_ORDERLY_STOPS(9),
+  /** The disks fill up, and nothing else goes wrong. No write that has succeeded may be lost. */
+  FULL_VOLUME(2),
   /** Files go on in tiny segments (P26). */
   SEGMENTS(3),
   /** The size of new segments changes. */

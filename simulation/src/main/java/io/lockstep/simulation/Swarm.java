@@ -72,7 +72,7 @@ final class Swarm {
   }
 
   private Set<Fault> faults() {
-    if (has(Feature.HEALTHY) || has(Feature.ONLY_ORDERLY_STOPS)) {
+    if (has(Feature.HEALTHY) || has(Feature.ONLY_ORDERLY_STOPS) || has(Feature.FULL_VOLUME)) {
       return Set.of();
     }
     if (has(Feature.FORGETFUL_DISK)) {
@@ -87,13 +87,13 @@ final class Swarm {
           chance.oneIn("only slow links", has(Feature.HANDOVERS) ? 2 : 6)
               ? Set.of(Fault.SLOW_LINKS)
               : anyFaults();
-      case AGED_FILE -> withCrashes(anyFaults());
+      case AGED_FILE, HABITS -> withCrashes(anyFaults());
       case DESCRIPTORS -> withLosses(anyFaults());
       default -> anyFaults();
     };
   }
 
-  /** Damage does harm when a crash voids the checksums. */
+  /** Damage does harm when a crash voids the checksums, and so does a missing sync. */
   private Set<Fault> withCrashes(EnumSet<Fault> faults) {
     if (!faults.contains(Fault.STORM)) {
       faults.add(Fault.BLACKOUT);

@@ -33,7 +33,9 @@ enum Workload {
   /** Programs share, inherit and reopen descriptors, and must hear of each lost write (P45). */
   DESCRIPTORS(0),
   /** One volume follows another while that changes, and the two switch roles (P51). */
-  MIRRORS(0);
+  MIRRORS(0),
+  /** Programs never sync, replace files by rename, and ignore the error of close (P45, P59). */
+  HABITS(0);
 
   /** Its share of the seeds of a hunt, in relation to the others. */
   private final int weight;
@@ -52,6 +54,9 @@ enum Workload {
     }
     if (chance.oneIn("mirrors", 40)) {
       return MIRRORS;
+    }
+    if (chance.oneIn("habits", 25)) {
+      return HABITS;
     }
     return chance.pick(
         "workload",

@@ -547,10 +547,12 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             .addAllGrants(mounting(peer))
             .setSnapshot(raft.level() < FeatureLevel.SIXTH ? "" : asked.getSnapshot())
             .build();
-    lead.admission.admit(open, responder::reply, logged -> openSession(open, responder, logged));
+    Growth growth = lead.growth;
+    lead.admission.admit(
+        open, responder::reply, logged -> openSession(open, growth, responder, logged));
   }
 
-  private void openSession(OpenSession open, Responder responder, Runnable logged) {
+  private void openSession(OpenSession open, Growth growth, Responder responder, Runnable logged) {
     PeerIdentity peer = responder.peer();
     if (!peer.holder().name().isEmpty()) {
       // It may have joined after the backup from which this state was restored.
@@ -568,7 +570,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
           } else {
             SessionReply.Builder session =
                 reply.getSession().toBuilder().setCluster(cluster()).setLevel(raft.level());
-            session.setGrowth(Growth.terms(lasting.context(), session.getVolume()));
+            session.setGrowth(growth.firstTerms(session.getVolume()));
             session.clearSets().addAllSets(newest(reply.getSession().getSetsList()));
             afterReplacing(
                 reply.getSession(),

@@ -113,18 +113,14 @@ final class ObjectContent implements Piece, Allocation.Content {
       awaitMembers(offset, bytes.remaining(), begun);
     }
     long set = file.lease().file().set();
-    int length = bytes.remaining();
-    if (session.fullSets().contains(set)
-        && (offset < 0 || offset + length > file.buffer().size())) {
-      long at = writeDirectly(offset, bytes, durability, begun);
-      session.fullSets().onExtended(set, at, length);
-      return at;
-    }
+    // No program waits for the write-back of a mapping, so it could not learn of a refusal.
+    boolean mayLackRoom = session.fullSets().contains(set) && !begun.scope().isMapped();
     boolean buffered =
         durability == Durability.RECEIVED
             && owner == null
             && !begun.descriptor().direct()
             && session.options().writeback()
+            && !mayLackRoom
             && !file.isWrittenThrough();
     return buffered
         ? writeBuffered(offset, bytes, begun)

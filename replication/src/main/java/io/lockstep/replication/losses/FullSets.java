@@ -1,33 +1,38 @@
 package io.lockstep.replication.losses;
 
-import io.lockstep.core.Limits;
+import java.util.Collection;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The replica sets that have lost a buffered write for lack of room (P45). Until such a set has
- * taken a new block again, writes that extend a file bypass the buffer, so that write(2) itself
- * fails. A shell, for one, ignores the error of close(2). Guarded by its concurrent set.
+ * The replica sets that may lack the room for a buffered write (P45). Writes to them bypass the
+ * buffer, so that write(2) itself fails. A shell, for one, ignores the error of close(2).
+ *
+ * <p>The master knows of all sets, but a few seconds late. The members are current, but answer only
+ * writes. A set counts as full while either says so.
+ *
+ * <p>Guarded by its concurrent set and its volatile field.
  */
 public final class FullSets {
-  private final Set<Long> sets = ConcurrentHashMap.newKeySet();
-
-  public void add(long set) {
-    sets.add(set);
-  }
+  private final Set<Long> byMembers = ConcurrentHashMap.newKeySet();
+  private volatile Set<Long> byMaster = Set.of();
 
   public boolean contains(long set) {
-    return !sets.isEmpty() && sets.contains(set);
+    return byMaster.contains(set) || byMembers.contains(set);
   }
 
-  /** The members have taken a write that has extended an object. */
-  public void onExtended(long set, long offset, int length) {
-    if (blocks(offset + length) > blocks(offset)) {
-      sets.remove(set);
-    }
+  /** The master has named all sets that are nearly full. */
+  public void onTold(Collection<Long> sets) {
+    byMaster = Set.copyOf(sets);
   }
 
-  private static long blocks(long bytes) {
-    return (bytes + Limits.BLOCK_BYTES - 1) / Limits.BLOCK_BYTES;
+  /** A member has little room left, or a buffered write has found none. */
+  public void add(long set) {
+    byMembers.add(set);
+  }
+
+  /** All members have taken a write, and have room for more. */
+  public void onRoom(long set) {
+    byMembers.remove(set);
   }
 }

@@ -322,5 +322,6 @@ public final class MountSession {
 
   public void onGrowthTerms(GrowthTerms terms) {
     growth = terms;
+    fullSets.onTold(terms.getNearlyFullSetsList());
   }
 }

@@ -35,7 +35,7 @@ public record ReplicationOptions(
           TimeUnit.MILLISECONDS.toNanos(50),
           TimeUnit.SECONDS.toNanos(1),
           TimeUnit.SECONDS.toNanos(10),
-          64L << 20,
+          Limits.BUFFER_BYTES,
           16,
           TimeUnit.SECONDS.toNanos(1),
           true);

@@ -492,6 +492,7 @@ public final class WriteBack {
                   .setWriteObject(
                       WrittenRanges.message(batch.ranges())
                           .setContext(context)
+                          .setBuffered(true)
                           .setDurability(durability))
                   .build(),
           payload,

@@ -153,9 +153,15 @@ final class WriteCycles {
       Consumer<TransactionEffect.Done> onDone) {
     underWay++;
     Change change = new Change(start, count, request, staging);
+    boolean writes = payload.sizeBytes() > 0;
     Consumer<TransactionEffect.Done> onEnded =
         done -> {
           underWay--;
+          if (change.nearlyFull) {
+            session.fullSets().add(file().set());
+          } else if (done.code().isOk() && writes) {
+            session.fullSets().onRoom(file().set());
+          }
           onDone.accept(done);
         };
     order.add(staging, () -> transactions.run(file().set(), change, payload, onEnded));
@@ -172,6 +178,9 @@ final class WriteCycles {
     private final BlockCount count;
     private final Function<ObjectContext, Request> request;
     private final @Nullable Staging staging;
+
+    /** Whether a member has said that its disk has little room left. */
+    private boolean nearlyFull;
 
     Change(
         LockEffect.Start start,
@@ -194,6 +203,7 @@ final class WriteCycles {
     @Override
     public void onReply(Reply reply) {
       count.onReply(reply);
+      nearlyFull |= reply.getNearlyFull();
     }
 
     @Override

@@ -22,6 +22,9 @@ import java.util.concurrent.TimeUnit;
  * run. Confined to the thread of the simulation.
  */
 public final class StorageNode {
+  /** What a daemon keeps free on its disk. */
+  public static final long RESERVE_BYTES = 1 << 20;
+
   private final SimHost host;
   private final SimNetwork network;
   private final SimDisk disk;
@@ -135,7 +138,7 @@ public final class StorageNode {
             machine,
             machine,
             "simulated",
-            1 << 20,
+            RESERVE_BYTES,
             64,
             usual.heartbeatNs(),
             variants.timing.servers().memberCallNs(),

@@ -323,7 +323,7 @@ class SegmentedFileTest {
   void writerWaitsUntilAFullReplicaHasMoved() {
     Segment full = spread().get(1);
     StorageNode node = holder(full.getSet());
-    node.disk().capacity(1 << 20);
+    node.disk().capacity(StorageNode.RESERVE_BYTES / 2);
     long waits = RareBranch.SEGMENT_WAITS_FOR_ROOM.count();
     it.pass(1);
     it.first.run(file -> file.write(full.getOffset() + BLOCK, "y").fsync());

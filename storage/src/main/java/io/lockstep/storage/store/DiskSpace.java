@@ -2,6 +2,7 @@ package io.lockstep.storage.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Room;
 import java.io.IOException;
@@ -153,6 +154,14 @@ public final class DiskSpace {
     return tryTake(bytes, reserveBytes, nowNs);
   }
 
+  /**
+   * The same with a quarter of the reserve, for a write that a mount has buffered before it heard
+   * that the disk is full. No program could be told of a refusal.
+   */
+  public boolean tryTakeBuffered(long bytes, long nowNs) {
+    return tryTake(bytes, reserveBytes - reserveBytes / 4, nowNs);
+  }
+
   /** The same with half of the reserve: a file that cannot be settled cannot be deleted either. */
   public boolean tryTakeUrgently(long bytes, long nowNs) {
     return tryTake(bytes, reserveBytes / 2, nowNs);
@@ -206,6 +215,11 @@ public final class DiskSpace {
       // No deletion helps a disk that does not answer.
       return Room.UNLIMITED;
     }
+  }
+
+  /** Whether mounts should stop buffering writes for this disk (P45). */
+  public boolean isNearlyFull(long nowNs) {
+    return availableBytes(nowNs) < Limits.NEARLY_FULL_BYTES;
   }
 
   /** Whether the disk may just have refused a write. */

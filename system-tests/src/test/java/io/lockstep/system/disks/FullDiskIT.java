@@ -131,6 +131,14 @@ class FullDiskIT extends ClusterCase {
     for (int file : whole) {
       isWhole(file);
     }
+    // The shell ignores the error of close, so only write can tell it that the volume is full.
+    script(
+        mountPoint,
+        """
+        set +x; line=$(printf %0500000d 0); lines=0
+        while echo "$line" >>log; do lines=$((lines + 1)); test $lines -lt 100; done
+        test "$(wc -l <log)" -ge $lines
+        """);
     System.out.println("all disks were full after " + files + " files");
     for (int i = 0; i < files; i++) {
       Files.delete(mountPoint.resolve("file" + i));

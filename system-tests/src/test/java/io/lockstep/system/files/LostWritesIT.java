@@ -24,8 +24,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests who hears of writes that a full disk has lost, through the real kernel (P45). The programs
- * are in {@code lost-writes.py}.
+ * Tests who hears of writes that a suddenly full disk has lost, through the real kernel (P45). The
+ * programs are in {@code lost-writes.py}.
  */
 @Needs({ROOT, FUSE, LOOP_DEVICES})
 class LostWritesIT extends ClusterCase {
@@ -38,6 +38,16 @@ class LostWritesIT extends ClusterCase {
   @BeforeAll
   static void start() throws Exception {
     use(TestCluster.startOn("lost", 1, Set.of(1)), 1);
+    // A mount buffers nothing for a disk that says that it is nearly full, so this one lies.
+    cluster.plant(
+        TestCluster.storage(1),
+        Patch.of(
+            "io.lockstep.storage.store.DiskSpace",
+            "Math.max(0, free(0, nowNs) - reserveBytes)",
+            "free(0, nowNs) + (1L << 40)"));
+    cluster.stop(TestCluster.storage(1));
+    cluster.startStorage(1);
+    cluster.ready(TestCluster.storage(1));
     mount = new KeptMount(cluster, TestCluster.MOUNT, "handover");
   }
 

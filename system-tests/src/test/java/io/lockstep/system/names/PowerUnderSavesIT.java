@@ -52,7 +52,7 @@ class PowerUnderSavesIT extends ClusterCase {
   @BeforeEach
   void start() throws Exception {
     cluster = TestCluster.empty("saves");
-    disks = new PowerDisks(cluster.directory(), DAEMONS, 512 << 20);
+    disks = new PowerDisks(cluster.directory(), DAEMONS, 2L << 30);
     cluster.closes(disks);
     faults = DiskFaults.build(cluster.top());
     cluster.setEnvironment(

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
@@ -28,6 +29,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -39,10 +41,8 @@ public final class Growth {
   /** For disks that have no limit of inodes. */
   private static final int BYTES_PER_FREE_INODE = 4096;
 
-  private static final long ROOM_BYTES_MIN = 1L << 30;
-
   /** More files than mounts make between a heartbeat and the return of their delegations. */
-  private static final long ROOM_INODES_MIN = 32_768;
+  static final long ROOM_INODES_MIN = 32_768;
 
   /** How long a segment waits for a set on disks that its volume does not use yet. */
   private static final long NEW_SET_NS = TimeUnit.SECONDS.toNanos(3);
@@ -68,6 +68,9 @@ public final class Growth {
   private final Map<Long, Long> unwritableNs = new HashMap<>();
 
   private final long beganNs;
+
+  /** By volume. Any thread may read it. */
+  private volatile Map<Long, List<Long>> nearlyFull = Map.of();
 
   public Growth(
       MasterContext ports,
@@ -130,6 +133,12 @@ public final class Growth {
       }
     }
     sessions.onOffers(offers, ports.nowNs());
+    nearlyFull =
+        NearlyFullSets.find(
+            daemons,
+            volumes.stream()
+                .collect(Collectors.toMap(VolumeRecord::getVolume, each -> configs(each).toList())),
+            mounts);
   }
 
   /** How many spare sets a volume wants for segments: while it gets some, one on every disk. */
@@ -173,8 +182,8 @@ public final class Growth {
     return OptionalLong.of(chosen.map(SetConfig::set).orElse(0L));
   }
 
-  /** By any thread. What the log alone says of how the files of a volume grow. */
-  public static GrowthTerms terms(MasterContext ports, long id) {
+  /** By any thread. What a mount must know before its first write to a volume. */
+  public GrowthTerms firstTerms(long id) {
     VolumeRecord volume =
         ports.level() < FeatureLevel.THIRD
             ? null
@@ -182,11 +191,12 @@ public final class Growth {
     return GrowthTerms.newBuilder()
         .setSegmentBytes(volume == null ? 0 : Layouts.segmentBytes(volume.getOptions()))
         .setLevel(ports.level() < FeatureLevel.FOURTH ? 0 : ports.level())
+        .addAllNearlyFullSets(nearlyFull.getOrDefault(id, List.of()))
         .build();
   }
 
   public GrowthTerms terms(long volume) {
-    return terms(ports, volume).toBuilder().setHasRoom(withRoom.contains(volume)).build();
+    return firstTerms(volume).toBuilder().setHasRoom(withRoom.contains(volume)).build();
   }
 
   private boolean mayGrow() {
@@ -222,7 +232,7 @@ public final class Growth {
     return !members.isEmpty()
         && members.stream()
             .allMatch(each ->
-                each.freeBytes() >= ROOM_BYTES_MIN
+                each.freeBytes() >= Limits.NEARLY_FULL_BYTES
                     && each.freeInodesAmong(members) >= ROOM_INODES_MIN);
   }
 

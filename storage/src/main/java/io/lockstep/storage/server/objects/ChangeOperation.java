@@ -44,6 +44,7 @@ abstract class ChangeOperation extends RequestOperation {
   private Replica.View view;
   private boolean synced;
   private boolean awaitsBlock;
+  private boolean nearlyFull;
   private InlineObjects.@Nullable Birth birth;
 
   ChangeOperation(Call call, ObjectContext context) {
@@ -258,6 +259,7 @@ abstract class ChangeOperation extends RequestOperation {
     if (!tryTakeSpace(agent, object)) {
       throw refusal(agent, DiskSpace.full());
     }
+    nearlyFull = touchesData() && agent.space().isNearlyFull(agent.nowNs());
     if (view.mode() == MemberMode.WO && agent.table().hasTooMuchTaken()) {
       throw new Outcome(
           ErrorCode.IO_ERROR, "too much was written while this member heals: it begins anew");
@@ -320,7 +322,10 @@ abstract class ChangeOperation extends RequestOperation {
         taken.startsFrom(context.getSize());
       }
     });
-    Reply done = view.mode() == MemberMode.RW ? count(object) : Replies.OK;
+    Reply done =
+        view.mode() == MemberMode.RW
+            ? count(object).toBuilder().setNearlyFull(nearlyFull).build()
+            : Replies.OK;
     if (birth == null) {
       cutBlocks.mend(agent, object);
       apply(object);

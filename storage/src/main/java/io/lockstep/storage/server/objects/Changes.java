@@ -55,8 +55,11 @@ public final class Changes {
 
       @Override
       boolean tryTakeSpace(DiskAgent agent, StoredObject target) {
-        return super.tryTakeSpace(agent, target)
-            || target.reservation().needsNoSpace(ranges, agent.space());
+        boolean fits =
+            request.getBuffered()
+                ? agent.space().tryTakeBuffered(length, agent.nowNs())
+                : super.tryTakeSpace(agent, target);
+        return fits || target.reservation().needsNoSpace(ranges, agent.space());
       }
 
       @Override
