@@ -61,7 +61,7 @@ remount() {
 
 stop_and_start() {
   step "systemd mounts again what cluster stop has unmounted"
-  on 1 'lockstep mount demo /by-hand --wait 2min; lockstep cluster stop; ! grep fuse.lockstep /proc/mounts'
+  on 1 'lockstep mount demo /by-hand --wait 2min; lockstep cluster stop; ! grep -e fuse.lockstep -e fuseblk.lockstep /proc/mounts'
   on 1 'systemctl start lockstep-master lockstep-storage'
   await_writers 1
   on 1 'ls -d /by-hand/machine1-*; systemctl status music.mount | grep -q java'

@@ -50,7 +50,7 @@ isolate() {
   (($$ == 1)) || die "Kubernetes needs namespaces of its own"
   for place in $(findmnt --list --noheadings --types cgroup,cgroup2 --output TARGET); do mount -o remount,bind,ro "$place"; done
   # The copies in this namespace would keep the machine's own mounts from ending.
-  umount --all --types fuse.lockstep --lazy --internal-only --no-canonicalize
+  umount --all --types fuse.lockstep,fuseblk.lockstep --lazy --internal-only --no-canonicalize
   mount --bind /proc/sys /proc/sys
   mount -o remount,bind,ro /proc/sys
   for setting in vm/overcommit_memory=1 kernel/panic=10 kernel/panic_on_oops=1; do

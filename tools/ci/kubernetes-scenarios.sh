@@ -39,7 +39,7 @@ no_pods() { local left; left=$(kubectl get pods "$@" -o name) && [[ -z $left ]];
 no_mounts() {
   local node
   for node in $(running_nodes); do
-    ! on_node "$node" grep fuse.lockstep /proc/mounts && ! on_node "$node" find "$state/stages" -mindepth 1 | grep . || return
+    ! on_node "$node" grep -e fuse.lockstep -e fuseblk.lockstep /proc/mounts && ! on_node "$node" find "$state/stages" -mindepth 1 | grep . || return
   done
 }
 

@@ -22,7 +22,8 @@ import java.util.stream.Stream;
  * @param group the fsGroup of the pod
  */
 public record MountAccess(List<String> options, boolean readOnly, OptionalLong group) {
-  private static final Set<String> TYPES = Set.of("", "lockstep", MountTable.LOCKSTEP);
+  private static final Set<String> TYPES =
+      Set.of("", "lockstep", MountTable.LOCKSTEP, MountTable.LOCKSTEP_ON_DEVICE);
 
   public static MountAccess of(VolumeCapability capability, ClassParameters parameters)
       throws StatusException {

@@ -35,7 +35,7 @@ final class BindRoots {
   private Map<Bind, Long> known = Map.of();
 
   /**
-   * @param device the minor device number of the mount
+   * @param device the device number of the mount
    */
   BindRoots(int device) {
     this.device = device;
@@ -61,7 +61,7 @@ final class BindRoots {
 
   private void search(Path process, Map<Bind, Long> found) throws IOException {
     String table = Files.readString(process.resolve("mountinfo"), StandardCharsets.ISO_8859_1);
-    String ours = " 0:" + device + " ";
+    String ours = " " + MountTable.majorAndMinor(device) + " ";
     List<String> lines = table.lines().filter(line -> line.contains(ours)).toList();
     List<MountTable.Row> rows = MountTable.parse(String.join("\n", lines)).rows();
     for (int i = 0; i < rows.size(); i++) {

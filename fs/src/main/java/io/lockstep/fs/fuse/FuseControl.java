@@ -6,9 +6,9 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
-import jnr.ffi.LibraryLoader;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,35 +21,16 @@ public final class FuseControl {
   private static final Logger LOG = LoggerFactory.getLogger(FuseControl.class);
   private static final Path USUAL = Path.of("/sys/fs/fuse/connections");
 
-  /** System calls of Linux 5.2 that older C libraries have no function for. */
-  public interface Calls {
-    int syscall(long number, Object... arguments);
-
-    int close(int fd);
-  }
-
   /** Mounted at its first use. */
   private static final class Detached {
-    private static final int FSOPEN = 430;
-    private static final int FSCONFIG = 431;
-    private static final int FSMOUNT = 432;
-    private static final int CLOSE_ON_EXEC = 1;
-    private static final int CREATE = 6;
-
     static final Optional<Path> ROOT = tryMount();
 
     private static Optional<Path> tryMount() {
-      Calls calls = LibraryLoader.create(Calls.class).failImmediately().load("c");
-      int context = calls.syscall(FSOPEN, "fusectl", CLOSE_ON_EXEC);
-      if (context < 0) {
+      try {
+        return Optional.of(DetachedMount.of("fusectl", Map.of()).root());
+      } catch (IOException _) {
         return Optional.empty();
       }
-      boolean created = calls.syscall(FSCONFIG, context, CREATE, 0L, 0L, 0L) == 0;
-      int mount = created ? calls.syscall(FSMOUNT, context, CLOSE_ON_EXEC, 0) : -1;
-      calls.close(context);
-      return mount < 0
-          ? Optional.empty()
-          : Optional.of(Path.of("/proc/" + ProcessHandle.current().pid() + "/fd/" + mount));
     }
   }
 

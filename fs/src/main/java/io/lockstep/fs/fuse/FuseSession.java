@@ -3,6 +3,7 @@ package io.lockstep.fs.fuse;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.DaemonThreads;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Life;
 import io.lockstep.core.Range;
 import io.lockstep.fs.calls.CallWait;
@@ -12,8 +13,10 @@ import io.lockstep.fs.kernel.ThreadFate;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.WaitingRequests;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -79,6 +82,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   // Set once by open, before the first thread starts.
   private FuseDevice device;
+  private Optional<SyncDevice> syncDevice = Optional.empty();
   private Life.Use serving;
 
   /** Set before FUSE_INIT is answered. */
@@ -116,7 +120,12 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   /** Mounts and begins to serve. */
   void open() throws MountFailed {
-    device = Mounter.mount(options);
+    // Commands and successors of earlier releases do not know the type of a mount with a device.
+    boolean mayHaveDevice = vfs.level() >= FeatureLevel.SEVENTH;
+    Mounter.Mounted mounted =
+        Mounter.mount(options, mayHaveDevice ? Optional.of(journal.syncNotes()) : Optional.empty());
+    device = mounted.device();
+    syncDevice = mounted.syncDevice();
     startServing(options.threads());
   }
 
@@ -125,6 +134,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
    */
   void resume(Journal.Connection connection) {
     device = new FuseDevice(connection.device());
+    syncDevice = connection.syncDevice();
     writesBackBeforeBypass = InitReply.offersDirectMappings(KernelRequest.of(connection.init()));
     startServing(options.threads() + connection.requests());
   }
@@ -136,6 +146,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   private void startServing(int count) {
     serving = life.tryEnter("the threads that serve the kernel").orElseThrow();
+    syncDevice.ifPresent(it -> it.onServing(vfs::syncForKernel));
     kernelCache.start();
     addThreads(count);
   }
@@ -207,7 +218,8 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       }
       case KernelRequest.FORGET, KernelRequest.BATCH_FORGET -> operations.forget(request);
       default -> {
-        if (!table.tryServe(request)) {
+        boolean needless = request.opcode() == KernelRequest.SYNCFS && syncDevice.isPresent();
+        if (needless || !table.tryServe(request)) {
           // The kernel does without it. Older ones would pass an ioctl's ENOSYS on to the program.
           boolean ioctl = request.opcode() == KernelRequest.IOCTL;
           device.refuse(request.unique(), ioctl ? ErrorCodes.ENOTTY() : ErrorCodes.ENOSYS());
@@ -219,6 +231,11 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   @Override
   public int send(long vectors, int count) {
     return device.send(vectors, count);
+  }
+
+  @Override
+  public void onChanged() {
+    syncDevice.ifPresent(SyncDevice::onChanged);
   }
 
   @Override
@@ -326,6 +343,20 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   // ---- for the mount
 
+  /**
+   * From Linux 6.18 on, each sync(2) would ask a mount on a block device, and wait for it even if
+   * it has nothing to sync. The kernel stops that at the first refusal, which this brings about.
+   */
+  void refuseSyncRequests() {
+    try {
+      if (syncDevice.isPresent()) {
+        Mounter.remount(options.mountPoint());
+      }
+    } catch (IOException e) {
+      LOG.info("the next sync(2) may wait for this process: {}", e.getMessage());
+    }
+  }
+
   /** Looks after the inodes that the kernel uses without opening them, until the session ends. */
   void holdNodes(long connection) {
     BindRoots roots = new BindRoots((int) connection);
@@ -391,6 +422,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   }
 
   private void tearDown() {
+    syncDevice.ifPresent(SyncDevice::close);
     if (!operations.locks.awaitIdle(LOCKS_NS)) {
       LOG.warn("a request for a lock is not answered yet; the mount's device stays open");
       return;

@@ -159,8 +159,10 @@ final class FuseSystem {
   }
 
   /** Lets the kernel read ahead a few whole requests; only root may. */
-  static void readAhead(long connection) {
-    Path setting = Path.of("/sys/class/bdi/0:" + connection + "/read_ahead_kb");
+  static void readAhead(MountTable.Row mount) {
+    String suffix = mount.type().equals(MountTable.LOCKSTEP_ON_DEVICE) ? "-fuseblk" : "";
+    String name = MountTable.majorAndMinor(mount.device()) + suffix;
+    Path setting = Path.of("/sys/class/bdi", name, "read_ahead_kb");
     if (Files.isWritable(setting)) {
       try {
         int kilobytes = READ_AHEAD_REQUESTS * (FuseRequest.DATA_BYTES_MAX / 1024);

@@ -29,6 +29,9 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
     /** Waits for a request. Returns its size, 0 at the end of the mount, or a negative errno. */
     int receive(FuseRequest into, Journal.Slot in);
 
+    /** The request that is about to be answered may have changed the volume. */
+    void onChanged();
+
     /** Serves the request. False if too many threads are idle, so that the calling one must end. */
     boolean process(FuseRequest request, Journal.Slot in);
 
@@ -74,7 +77,14 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
     this.appends = appends;
     this.requestSlot = requestSlot;
     this.memory = new FuseRequest(requestSlot.address(), FuseRequest.BYTES_MAX);
-    this.reply = new FuseReply(source);
+    this.reply = new FuseReply(this::send);
+  }
+
+  private int send(long vectors, int count) {
+    if (memory.isChange()) {
+      source.onChanged();
+    }
+    return source.send(vectors, count);
   }
 
   static FuseThread current() {

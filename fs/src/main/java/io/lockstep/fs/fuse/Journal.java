@@ -5,6 +5,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.HeldNodes;
 import io.lockstep.fs.kernel.KernelWrites;
 import io.lockstep.wire.message.LockHolder;
+import java.nio.ByteBuffer;
+import java.util.Optional;
 
 /**
  * Notes what another process needs to go on with this mount (P17). The default methods note
@@ -24,8 +26,10 @@ public interface Journal extends KernelWrites.Notes, HeldNodes.Notes {
    * @param number the kernel's number of the connection
    * @param init the kernel's first request
    * @param requests so many of the next slots hold a request already
+   * @param syncDevice is being served already
    */
-  record Connection(int device, long number, ByteString init, int requests) {}
+  record Connection(
+      int device, long number, ByteString init, int requests, Optional<SyncDevice> syncDevice) {}
 
   /** The memory in which one thread receives its requests. Confined to that thread. */
   interface Slot {
@@ -60,6 +64,11 @@ public interface Journal extends KernelWrites.Notes, HeldNodes.Notes {
         buffer.close();
       }
     };
+  }
+
+  /** Internal. The memory for the {@link SyncDevice} of a new mount. */
+  default ByteBuffer syncNotes() {
+    return ByteBuffer.allocateDirect(SyncDevice.NOTES_BYTES);
   }
 
   /** Another thread will answer the request, and then run the result. */

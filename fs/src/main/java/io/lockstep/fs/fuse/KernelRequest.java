@@ -55,6 +55,7 @@ public class KernelRequest {
   public static final int RELEASEDIR = 29;
   public static final int SETLK = 32;
   public static final int SETLKW = 33;
+  public static final int DESTROY = 38;
   static final int LOOKUP = 1;
   static final int FORGET = 2;
   static final int GETATTR = 3;
@@ -174,6 +175,17 @@ public class KernelRequest {
   /** False for what the kernel sends on its own. */
   boolean hasCaller() {
     return needsAnswer() && opcode() != RELEASE && opcode() != RELEASEDIR;
+  }
+
+  /** Whether it may change the volume, other than by an access time. */
+  boolean isChange() {
+    return switch (opcode()) {
+      case WRITE, FALLOCATE, SETATTR, SETXATTR, REMOVEXATTR -> true;
+      case CREATE, TMPFILE, MKNOD, MKDIR, SYMLINK, LINK, RENAME, RENAME2, UNLINK, RMDIR -> true;
+      case OPEN -> truncates();
+      case IOCTL -> FlagOperations.isSet(ioctlCommand());
+      default -> false;
+    };
   }
 
   /** Whether its caller may go on before the answer. */

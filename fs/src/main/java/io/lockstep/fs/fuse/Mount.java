@@ -120,15 +120,17 @@ public final class Mount implements CacheDropper, AutoCloseable {
     try {
       boolean ready = session.awaitInitialized(options.readyNs());
       MountTable.Row row = MountTable.read().on(options.mountPoint()).orElse(null);
-      if (row == null || !row.type().equals(MountTable.LOCKSTEP)) {
+      if (row == null || !row.isLockstep()) {
         // Unmounting would now take away what was mounted there before.
         throw new MountFailed("the mount at " + options.mountPoint() + " was gone at once");
       }
       if (ready) {
-        FuseSystem.readAhead(row.device());
+        FuseSystem.readAhead(row);
         DeathWatch watch =
             deathWatchCommand.isEmpty() ? null : DeathWatch.start(row.device(), deathWatchCommand);
-        return new Mount(options, vfs, session, row.device(), watch);
+        Mount mount = new Mount(options, vfs, session, row.device(), watch);
+        session.refuseSyncRequests();
+        return mount;
       }
     } catch (IOException e) {
       LOG.warn("the mount table cannot be read: {}", e.toString());

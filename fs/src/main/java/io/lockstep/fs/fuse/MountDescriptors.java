@@ -8,16 +8,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
-import jnr.ffi.LibraryLoader;
 
 /** Finds the descriptors that programs have of a file on this mount. Safe for threads. */
 final class MountDescriptors {
-  /** Loaded at its first use. */
+  /** The numbers for kcmp(2). */
   private static final class Kcmp {
     static final long NUMBER = "aarch64".equals(System.getProperty("os.arch")) ? 272 : 312;
     static final long FILE = 0;
-    static final FuseControl.Calls C =
-        LibraryLoader.create(FuseControl.Calls.class).failImmediately().load("c");
   }
 
   private final Path mountPoint;
@@ -64,7 +61,7 @@ final class MountDescriptors {
         || Stream.of("self", String.valueOf(descriptor.thread()))
             .flatMap(process -> tableOf(process).rows().stream())
             .filter(row -> row.id() == descriptor.mount())
-            .allMatch(row -> row.device() == here.device() && row.type().equals(here.type()));
+            .allMatch(row -> row.device() == here.device());
   }
 
   /**
@@ -76,7 +73,7 @@ final class MountDescriptors {
     int order =
         ProcessTree.isInExec(one.thread()) || ProcessTree.isInExec(earlier.thread())
             ? -1
-            : Kcmp.C.syscall(
+            : MountCalls.C.syscall(
                 Kcmp.NUMBER,
                 (long) one.thread(),
                 (long) earlier.thread(),

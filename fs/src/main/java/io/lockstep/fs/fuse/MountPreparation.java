@@ -134,6 +134,6 @@ final class MountPreparation {
   }
 
   private static String unmountByForce(MountTable.Row row) {
-    return row.type().equals(MountTable.LOCKSTEP) ? "lockstep umount --force " : "umount -l ";
+    return row.isLockstep() ? "lockstep umount --force " : "umount -l ";
   }
 }

@@ -18,25 +18,37 @@ public record MountTable(List<Row> rows) {
    * One mount.
    *
    * @param parent the id of the mount that it is mounted in
-   * @param device the minor device number, which is also the number of a FUSE connection
+   * @param device the device number as the kernel keeps it, which also names a FUSE connection
    * @param directory a text, since this JVM may have no path for another program's name
    * @param owner the user who made a FUSE mount, or {@link #NO_OWNER}
    */
-  public record Row(int id, int parent, int device, String directory, String type, long owner) {}
+  public record Row(int id, int parent, int device, String directory, String type, long owner) {
+    public boolean isLockstep() {
+      return MountTable.isLockstep(type);
+    }
+  }
 
-  /** The type of Lockstep's mounts. */
+  /** The type of Lockstep's mounts without a {@link SyncDevice}. */
   public static final String LOCKSTEP = "fuse.lockstep";
+
+  /** The type of those with one. */
+  public static final String LOCKSTEP_ON_DEVICE = "fuseblk.lockstep";
 
   static final long NO_OWNER = -1;
   private static final String AUTOFS = "autofs";
 
   private static final Path MOUNT_INFO = Path.of("/proc/self/mountinfo");
+  private static final int MINOR_BITS = 20;
   private static final int DEVICE_INDEX = 2;
   private static final int DIRECTORY_INDEX = 4;
   private static final String OWNER = "user_id=";
 
   public MountTable {
     rows = List.copyOf(rows);
+  }
+
+  public static boolean isLockstep(String type) {
+    return type.equals(LOCKSTEP) || type.equals(LOCKSTEP_ON_DEVICE);
   }
 
   public static MountTable read() throws IOException {
@@ -58,7 +70,7 @@ public record MountTable(List<Row> rows) {
             new Row(
                 Integer.parseInt(fields[0]),
                 Integer.parseInt(fields[1]),
-                minor(fields[DEVICE_INDEX]),
+                device(fields[DEVICE_INDEX]),
                 unescape(fields[DIRECTORY_INDEX]),
                 fields[separator + 1],
                 owner(fields[fields.length - 1])));
@@ -67,8 +79,14 @@ public record MountTable(List<Row> rows) {
     return new MountTable(rows);
   }
 
-  private static int minor(String device) {
-    return Integer.parseInt(device.substring(device.indexOf(':') + 1));
+  private static int device(String majorAndMinor) {
+    String[] parts = majorAndMinor.split(":", -1);
+    return Integer.parseInt(parts[0]) << MINOR_BITS | Integer.parseInt(parts[1]);
+  }
+
+  /** A device number as the table spells it. */
+  static String majorAndMinor(long device) {
+    return (device >> MINOR_BITS) + ":" + (device & ((1 << MINOR_BITS) - 1));
   }
 
   private static long owner(String options) {
@@ -100,7 +118,7 @@ public record MountTable(List<Row> rows) {
 
   /** The mount of Lockstep on this directory, dead or alive, if it is the topmost one there. */
   public Optional<Row> ofLockstepOn(Path directory) {
-    return on(directory).filter(row -> row.type().equals(LOCKSTEP));
+    return on(directory).filter(Row::isLockstep);
   }
 
   /**
@@ -114,7 +132,7 @@ public record MountTable(List<Row> rows) {
     }
     Set<Integer> same =
         rows.stream()
-            .filter(row -> row.device() == mount.device() && row.type().equals(mount.type()))
+            .filter(row -> row.device() == mount.device())
             .map(Row::id)
             .collect(Collectors.toSet());
     return rows.stream().anyMatch(row -> same.contains(row.parent()));

@@ -1,33 +1,48 @@
 package io.lockstep.fs.fuse;
 
 import static io.lockstep.fs.fuse.MountCalls.C;
+import static io.lockstep.fs.fuse.MountCalls.O_CLOEXEC;
+import static io.lockstep.fs.fuse.MountCalls.O_RDWR;
+import static io.lockstep.fs.fuse.MountCalls.check;
 
 import io.lockstep.core.DaemonThreads;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import ru.serce.jnrfuse.ErrorCodes;
 
 /**
- * Mounts and unmounts. Root makes the system calls itself, and never runs {@link Fusermount}, which
- * may be missing, or confined to a few directories. Other users need that program. Immutable.
+ * Mounts and unmounts. Root never runs {@link Fusermount}, which may be missing, or confined to a
+ * few directories. Other users need that program. Immutable.
  */
 final class Mounter {
   private static final Logger LOG = LoggerFactory.getLogger(Mounter.class);
-  private static final int O_RDWR = 2;
-  private static final int O_CLOEXEC = 0x80000;
-  private static final int MNT_DETACH = 2;
-  private static final int UMOUNT_NOFOLLOW = 8;
+  private static final int CLONE_FS = 0x200;
+  private static final int FSPICK = 433;
+  private static final int FSCONFIG = 431;
+  private static final int RECONFIGURE = 7;
+  private static final int CLOSE_ON_EXEC = 1;
+  private static final int AT_FDCWD = -100;
+
+  /**
+   * A new mount. Immutable.
+   *
+   * @param device where the kernel's first request arrives
+   */
+  record Mounted(FuseDevice device, Optional<SyncDevice> syncDevice) {}
 
   private Mounter() {}
 
-  /** Returns the device, on which the kernel's first request arrives. */
-  static FuseDevice mount(MountOptions options) throws MountFailed {
+  /**
+   * @param syncNotes the memory for a {@link SyncDevice}; empty if the mount must have none
+   */
+  static Mounted mount(MountOptions options, Optional<ByteBuffer> syncNotes) throws MountFailed {
     int device = C.open("/dev/fuse", O_RDWR | O_CLOEXEC);
     if (device < 0) {
       int errno = MountCalls.errno();
@@ -37,20 +52,72 @@ final class Mounter {
               + "; load the kernel module with 'modprobe fuse', or give a container that device");
     }
     KernelOptions kernel = new KernelOptions(options);
+    byte[] target = NativeText.of(options.mountPoint().toAbsolutePath().toString());
+    String text = kernel.text(device, C.getuid(), C.getgid());
+    if (syncNotes.isPresent() && FuseSystem.isRoot()) {
+      byte[] blockText = NativeText.of(text + ",blksize=" + LoopDevice.BLOCK_BYTES);
+      SyncDevice.MountOn mount =
+          (nodes, path) ->
+              callIn(
+                  nodes,
+                  () ->
+                      C.mount(
+                          NativeText.of(path),
+                          target,
+                          MountTable.LOCKSTEP_ON_DEVICE,
+                          kernel.flags(),
+                          blockText));
+      try {
+        SyncDevice sync = SyncDevice.create(device, syncNotes.get(), options.source(), mount);
+        return new Mounted(new FuseDevice(device), Optional.of(sync));
+      } catch (IOException e) {
+        LOG.warn("sync(2) will not reach this mount, which has no loop device: {}", e.getMessage());
+      }
+    }
     byte[] source = NativeText.of(options.source());
-    byte[] target = NativeText.of(options.mountPoint().toString());
-    byte[] text = NativeText.of(kernel.text(device, C.getuid(), C.getgid()));
-    if (C.mount(source, target, MountTable.LOCKSTEP, kernel.flags(), text) == 0) {
-      return new FuseDevice(device);
+    if (C.mount(source, target, MountTable.LOCKSTEP, kernel.flags(), NativeText.of(text)) == 0) {
+      return new Mounted(new FuseDevice(device), Optional.empty());
     }
     int errno = MountCalls.errno();
     C.close(device);
     if (errno == ErrorCodes.EPERM() && !FuseSystem.isRoot()) {
-      return Fusermount.mount(options.mountPoint(), kernel.forFusermount());
+      return new Mounted(
+          Fusermount.mount(options.mountPoint(), kernel.forFusermount()), Optional.empty());
     }
     throw new MountFailed(
         "the kernel refuses to mount %s: %s%s"
             .formatted(options.mountPoint(), C.strerror(errno), advice(errno, options)));
+  }
+
+  /**
+   * Mounts on a thread with a working directory of its own. The mount table shows the path of a
+   * block device as it was given, so a relative one can read {@code host:/volume}.
+   */
+  private static void callIn(DetachedMount directory, IntSupplier mount) throws IOException {
+    CompletableFuture<Integer> errno = new CompletableFuture<>();
+    DaemonThreads.start(
+        "mount",
+        () -> {
+          boolean mounted =
+              C.unshare(CLONE_FS) == 0
+                  && C.fchdir(directory.descriptor()) == 0
+                  && mount.getAsInt() == 0;
+          errno.complete(mounted ? 0 : MountCalls.errno());
+        });
+    if (errno.join() != 0) {
+      throw new IOException(MountTable.LOCKSTEP_ON_DEVICE + ": " + C.strerror(errno.join()));
+    }
+  }
+
+  /** Remounts without a change. The kernel syncs the mount for that, and opens nothing in it. */
+  static void remount(Path mountPoint) throws IOException {
+    byte[] path = NativeText.of(mountPoint.toString());
+    int context = check(C.syscall(FSPICK, AT_FDCWD, path, CLOSE_ON_EXEC), "fspick");
+    try {
+      check(C.syscall(FSCONFIG, context, RECONFIGURE, 0L, 0L, 0L), "fsconfig");
+    } finally {
+      C.close(context);
+    }
   }
 
   private static String advice(int errno, MountOptions options) {
@@ -64,24 +131,16 @@ final class Mounter {
 
   /**
    * Unmounts if the mount is not in use. With {@code lazy}, removes it from the tree in any case.
+   * Another process does it, since the kernel may wait for an answer of this one. A thread that
+   * waited so would keep this process from ending if it were killed.
    */
   static boolean unmount(Path mountPoint, boolean lazy, long timeoutNs) {
     String path = mountPoint.toString();
-    if (!FuseSystem.isRoot()) {
-      List<String> command = List.of(FuseSystem.fusermount(), lazy ? "-uz" : "-u", "--", path);
-      return FuseSystem.run(command, timeoutNs) == 0;
-    }
-    int flags = UMOUNT_NOFOLLOW | (lazy ? MNT_DETACH : 0);
-    // The way to the mount point may lead through a filesystem that hangs.
-    FutureTask<Boolean> call = new FutureTask<>(() -> C.umount2(NativeText.of(path), flags) == 0);
-    DaemonThreads.unstarted("fuse-unmount", call).start();
-    try {
-      return call.get(timeoutNs, TimeUnit.NANOSECONDS);
-    } catch (ExecutionException | TimeoutException e) {
-      LOG.warn("{} could not be unmounted: {}", path, e.toString());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-    return false;
+    // With -i and -c, umount(8) neither calls our helper nor looks at the directory.
+    List<String> command =
+        FuseSystem.isRoot()
+            ? List.of(FuseSystem.program("umount"), lazy ? "-icl" : "-ic", "--", path)
+            : List.of(FuseSystem.fusermount(), lazy ? "-uz" : "-u", "--", path);
+    return FuseSystem.run(command, timeoutNs) == 0;
   }
 }

@@ -15,7 +15,8 @@
  * <p>Threads: {@code fuse-N} take requests from the kernel and serve them to the end. Only requests
  * for locks are answered later, by the thread that receives lockd's answer ({@link
  * io.lockstep.fs.fuse.LockOperations}). {@code fuse-invalidate-N} tell the kernel what to drop,
- * because that may wait for a request. None of them ever touches the mount point.
+ * because that may wait for a request. {@code sync-device} and {@code sync-round} make sync(2) wait
+ * ({@link io.lockstep.fs.fuse.SyncDevice}). None of them ever touches the mount point.
  *
  * <p>Released: other programs may use what a release has offered here.
  */

@@ -7,6 +7,8 @@ import io.lockstep.fs.fuse.Journal;
 import io.lockstep.fs.fuse.Mount;
 import io.lockstep.fs.fuse.MountFailed;
 import io.lockstep.fs.fuse.MountOptions;
+import io.lockstep.fs.fuse.MountTable;
+import io.lockstep.fs.fuse.SyncDevice;
 import io.lockstep.fs.locks.FileLocks;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.fs.vfs.VfsOptions;
@@ -18,6 +20,7 @@ import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -56,8 +59,11 @@ public final class Handover implements AutoCloseable {
   private final Takeover.Left left;
   private final ShortcutNotes shortcuts;
 
+  /** What a successor has taken over from the kernel. */
+  private record Inherited(Device device, Takeover takeover, Optional<SyncDevice> syncDevice) {}
+
   /** Null in the first process. */
-  private final @Nullable Device inherited;
+  private final @Nullable Inherited inherited;
 
   /** The keeper that has started this process; null in the first one. */
   private final @Nullable Keeper parent;
@@ -72,7 +78,7 @@ public final class Handover implements AutoCloseable {
       StateMemory memory,
       EntryLog log,
       Takeover.Left left,
-      @Nullable Device inherited,
+      @Nullable Inherited inherited,
       @Nullable Keeper parent) {
     this.memory = memory;
     this.log = log;
@@ -111,10 +117,13 @@ public final class Handover implements AutoCloseable {
     }
     EntryLog log = new EntryLog(memory.log());
     Device device = new Device(new FuseDevice(descriptors.device));
+    // At once, so that sync(2) does not wait for ever if this process finds no master.
+    Optional<SyncDevice> syncDevice = SyncDevice.resume(descriptors.device, memory.syncNotes());
     try {
-      Takeover.Left left = new Takeover(memory, log, device).run();
+      Takeover takeover = new Takeover(memory, log, device);
+      Takeover.Left left = takeover.run();
       taken.awaitLoans(LockSupport::parkNanos);
-      return new Handover(memory, log, left, device, keeper);
+      return new Handover(memory, log, left, new Inherited(device, takeover, syncDevice), keeper);
     } catch (Device.Unmounted e) {
       keeper.process().destroy();
       throw e;
@@ -140,9 +149,16 @@ public final class Handover implements AutoCloseable {
 
   /** Has the keeper wait longer, because this successor finds no master. Fails after an unmount. */
   public void onWaiting() throws IOException {
-    if (!FuseControl.isConnected(inherited.descriptor())) {
+    long connection = memory.connection().get();
+    try {
+      // Not earlier, since a program cannot be killed once its request is received.
+      if (!FuseControl.isConnected(inherited.device.descriptor())
+          || MountTable.read().rows().stream().noneMatch(row -> row.device() == connection)) {
+        inherited.takeover.receiveQueued();
+      }
+    } catch (Device.Unmounted e) {
       parent.process().destroy();
-      throw new Device.Unmounted();
+      throw e;
     }
     parent.onWaiting();
   }
@@ -263,7 +279,11 @@ public final class Handover implements AutoCloseable {
     }
     Journal.Connection connection =
         new Journal.Connection(
-            inherited.descriptor(), memory.connection().get(), left.init(), left.slots().size());
+            inherited.device.descriptor(),
+            memory.connection().get(),
+            left.init(),
+            left.slots().size(),
+            inherited.syncDevice);
     Mount mount = Mount.resume(options, vfs, requests, connection);
     parent.onServing();
     for (long inode : left.undropped()) {

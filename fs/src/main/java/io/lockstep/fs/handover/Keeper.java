@@ -1,6 +1,7 @@
 package io.lockstep.fs.handover;
 
 import io.lockstep.fs.fuse.FuseControl;
+import io.lockstep.fs.fuse.SyncDevice;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -11,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 
 /**
  * The shell process that holds a mount's connection and starts its successors ({@code keeper.sh}).
@@ -49,12 +51,14 @@ public record Keeper(ProcessHandle process) {
     List<String> words =
         new ArrayList<>(List.of("setsid", "bash", "-c", "eval \"$LOCKSTEP_KEEPER\"", NAME));
     words.add(Long.toString(memory.server().get()));
-    words.add(Integer.toString(device));
+    List<Integer> devices = new ArrayList<>(SyncDevice.descriptors(memory.syncNotes()));
+    devices.add(device);
+    words.add(devices.stream().map(String::valueOf).collect(Collectors.joining(" ")));
     words.add(Integer.toString(memory.descriptor()));
     words.add(FuseControl.abortFile(memory.connection().get()).toString());
     words.add(line(program));
     words.addAll(arguments);
-    SystemCalls.C.fcntl(device, F_SETFD, 0);
+    devices.forEach(each -> SystemCalls.C.fcntl(each, F_SETFD, 0));
     int[] pid = {0};
     int errno =
         SystemCalls.C.posix_spawnp(

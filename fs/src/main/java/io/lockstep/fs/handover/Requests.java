@@ -117,6 +117,11 @@ final class Requests implements Journal {
   }
 
   @Override
+  public ByteBuffer syncNotes() {
+    return memory.syncNotes();
+  }
+
+  @Override
   public Runnable onDeferred() {
     KeptEntry entry = KeptEntry.newBuilder().setRequest(CURRENT.get().slot.request.copy()).build();
     log.put(entry);

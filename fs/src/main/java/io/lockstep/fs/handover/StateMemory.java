@@ -1,6 +1,7 @@
 package io.lockstep.fs.handover;
 
 import io.lockstep.fs.fuse.KilledMount;
+import io.lockstep.fs.fuse.SyncDevice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -13,7 +14,8 @@ import java.nio.file.StandardOpenOption;
  * room.
  *
  * <pre>
- *   one page of words | 512 x {@link RequestSlot} | {@link EntryLog} | {@link ShortcutNotes}
+ *   one page of words | 512 x {@link RequestSlot} | {@link EntryLog} | {@link ShortcutNotes} |
+ *   the notes of the {@link SyncDevice}
  * </pre>
  *
  * <p>Immutable; its parts say who writes them.
@@ -29,6 +31,7 @@ final class StateMemory {
   private static final int LOG_OFFSET = HEADER_BYTES + SLOTS * RequestSlot.BYTES;
   private static final int LOG_BYTES = 512 << 20;
   private static final int SHORTCUTS_OFFSET = LOG_OFFSET + LOG_BYTES;
+  private static final int SYNC_OFFSET = SHORTCUTS_OFFSET + ShortcutNotes.BYTES;
 
   private final int descriptor;
   private final ByteBuffer memory;
@@ -42,7 +45,7 @@ final class StateMemory {
     try (FileChannel file =
         FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
       this.memory =
-          file.map(FileChannel.MapMode.READ_WRITE, 0, SHORTCUTS_OFFSET + ShortcutNotes.BYTES);
+          file.map(FileChannel.MapMode.READ_WRITE, 0, SYNC_OFFSET + SyncDevice.NOTES_BYTES);
     }
   }
 
@@ -124,6 +127,11 @@ final class StateMemory {
   /** Releases before 0.5 do not map this part. */
   ByteBuffer shortcuts() {
     return memory.slice(SHORTCUTS_OFFSET, ShortcutNotes.BYTES);
+  }
+
+  /** All zeros if the mount has no such device. */
+  ByteBuffer syncNotes() {
+    return memory.slice(SYNC_OFFSET, SyncDevice.NOTES_BYTES);
   }
 
   ByteBuffer log() {

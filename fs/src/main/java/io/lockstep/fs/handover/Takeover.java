@@ -212,8 +212,13 @@ final class Takeover {
             waitedNs < (ranges(inode, KernelRequest.WRITE).size() > 1 ? MAPPED_NS : DROP_NS));
   }
 
-  private void receiveQueued() throws IOException {
+  /** Takes the requests that have queued. A mount on a block device ends with one of them. */
+  void receiveQueued() throws IOException {
     while (!empty.isEmpty() && device.tryReceive(empty.peek())) {
+      if (empty.peek().request.opcode() == KernelRequest.DESTROY) {
+        device.refuse(empty.peek().request);
+        throw new Device.Unmounted();
+      }
       if (empty.peek().request.needsAnswer()) {
         full.add(empty.poll());
       } else {

@@ -25,16 +25,33 @@ final class MountSync {
     return reported.get() >= fileLosses + behind.losses();
   }
 
+  /** For a program, which hears of a failure, and may commit with its next changes. */
   void run() throws Outcome {
+    boolean lost = syncAndFindLoss();
+    behind.onSynced(root);
+    if (lost) {
+      behind.checkNotLostAtFsync(root);
+      throw lost();
+    }
+  }
+
+  /** For the kernel, which may pass the result on to no program. */
+  void runForKernel() throws Outcome {
+    if (syncAndFindLoss()) {
+      throw lost();
+    }
+  }
+
+  private boolean syncAndFindLoss() throws Outcome {
     long known = reported.get();
     behind.awaitAll();
     OperationLog.phase("content");
     long losses = contents.syncAll() + behind.losses();
-    behind.onSynced(root);
-    if (losses > known) {
-      reported.accumulateAndGet(losses, Math::max);
-      behind.checkNotLostAtFsync(root);
-      throw new Outcome(ErrorCode.IO_ERROR, "this mount has lost changes since its last sync");
-    }
+    reported.accumulateAndGet(losses, Math::max);
+    return losses > known;
+  }
+
+  private static Outcome lost() {
+    return new Outcome(ErrorCode.IO_ERROR, "this mount has lost changes since its last sync");
   }
 }

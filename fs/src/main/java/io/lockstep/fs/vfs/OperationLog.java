@@ -202,6 +202,11 @@ public final class OperationLog {
     }
   }
 
+  /** When the operation of the calling thread has begun, or last made progress. */
+  public static long progressNs() {
+    return CURRENT.get().stepNs;
+  }
+
   /** How much of this time the operation of the calling thread has left; all if there is none. */
   public static long leftNs(long operationNs, long nowNs) {
     Slot slot = CURRENT.get();

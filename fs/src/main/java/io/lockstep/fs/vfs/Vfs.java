@@ -616,6 +616,11 @@ public final class Vfs implements AutoCloseable {
     filesystemSync.run();
   }
 
+  /** Internal. The same for sync(2) and the kernel's own write-back, which hide a failure. */
+  public void syncForKernel() throws Outcome {
+    filesystemSync.runForKernel();
+  }
+
   /**
    * Writes back what every open file holds and makes it durable. Returns false after the timeout.
    * Another thread does the work, because one file alone may take the whole time of an operation.

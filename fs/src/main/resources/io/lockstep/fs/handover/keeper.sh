@@ -2,9 +2,10 @@
 # The keeper of a mount (P17). It holds the connection to the kernel and the state memory, and starts a successor with both when the
 # mount's process has ended. Keeper.java starts it, and says what it reads.
 #
-# usage: SERVER_PID DEVICE_FD MEMORY_FD ABORT_FILE PROGRAM ARGUMENT...
-#   PROGRAM  words for env(1), with tabs between them
-server=$1 device=$2 memory=$3 abort=$4 program=$5
+# usage: SERVER_PID DEVICE_FDS MEMORY_FD ABORT_FILE PROGRAM ARGUMENT...
+#   DEVICE_FDS  that of the connection and those of its SyncDevice, with blanks between them
+#   PROGRAM     words for env(1), with tabs between them
+server=$1 devices=$2 memory=$3 abort=$4 program=$5
 shift 5
 arguments=("$@")
 unset LOCKSTEP_KEEPER
@@ -17,9 +18,11 @@ now=0 served_at=0 steady_at=0 starts=0 successor='' successor_program='' started
 # The JVM has passed on its sockets and files, too.
 for fd in "/proc/$$/fd/"*; do
   fd=${fd##*/}
-  ((fd <= 2 || fd == device || fd == memory)) || exec {fd}>&-
+  [[ " 0 1 2 $devices $memory " == *" $fd "* ]] || exec {fd}>&-
 done
 exec 0<> <(:) {silence}<> <(:)
+# So the end of the mount namespace, which unmounts, comes after the end of the connections.
+exec {namespace}<"/proc/$$/ns/mnt"
 # Opened now, so that it never aborts a later connection of the same number.
 [[ -w $abort ]] || abort=/dev/null
 exec {aborter}>"$abort"
@@ -33,7 +36,7 @@ lives() {
 start() {
   local words
   IFS=$'\t' read -ra words <<<"$1"
-  env "${words[@]}" "${arguments[@]}" </dev/null {silence}>&- {aborter}>&- &
+  env "${words[@]}" "${arguments[@]}" </dev/null {silence}>&- {namespace}<&- {aborter}>&- &
   successor=$! successor_program=$1 started_at=$now
   disown
 }

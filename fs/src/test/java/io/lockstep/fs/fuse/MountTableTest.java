@@ -69,4 +69,13 @@ class MountTableTest {
     assertThat(table.isAutomounted(Path.of("/auto/key"))).isTrue();
     assertThat(table.isAutomounted(Path.of("/autos"))).isFalse();
   }
+
+  /** Its minor number alone would name the connection of another mount. */
+  @Test
+  void mountOnALoopDeviceHasTheNumberOfItsConnection() {
+    MountTable table = MountTable.parse("40 22 7:45 / /a rw - fuseblk.lockstep oak:/a rw");
+    MountTable.Row row = table.ofLockstepOn(Path.of("/a")).orElseThrow();
+    assertThat(row.device()).isEqualTo(7_340_077);
+    assertThat(MountTable.majorAndMinor(row.device())).isEqualTo("7:45");
+  }
 }

@@ -87,6 +87,7 @@ public final class WrittenFiles {
             .toList();
     for (int from = 0; from < due.size(); from += SYNCS_AT_ONCE) {
       syncTogether(due.subList(from, Math.min(due.size(), from + SYNCS_AT_ONCE)));
+      session.onProgress();
     }
     return losses();
   }

@@ -43,7 +43,8 @@ final class MountProcess implements AutoCloseable {
   /** The same in a mount namespace of its own, which has no fusectl. */
   static MountProcess startInContainer(String... arguments) throws IOException {
     // Private copies of other mounts would keep those alive after their unmount.
-    String hide = "umount -aicl -t fuse.lockstep; mount -t tmpfs none /sys/fs/fuse && exec \"$@\"";
+    String hide =
+        "umount -aicl -t fuse.lockstep,fuseblk.lockstep; mount -t tmpfs none /sys/fs/fuse && exec \"$@\"";
     return mounted(
         launch(
             List.of("unshare", "--mount", "--propagation=private", "sh", "-c", hide, "sh"),

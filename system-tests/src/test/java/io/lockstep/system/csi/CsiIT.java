@@ -397,7 +397,7 @@ class CsiIT extends ClusterCase {
     ProcessIdentity mount = onlyMount().process();
     // It must not hold the mounts of other tests.
     String keepsOne =
-        "findmnt -lnt fuse.lockstep -o TARGET | grep -vxF \"$0\" | xargs -rd '\\n' umount -icl; echo; read _";
+        "findmnt -lnt fuse.lockstep,fuseblk.lockstep -o TARGET | grep -vxF \"$0\" | xargs -rd '\\n' umount -icl; echo; read _";
     Process container =
         new ProcessBuilder(
                 "unshare",

@@ -123,7 +123,8 @@ class LostWritesIT extends ClusterCase {
     Path point = Files.createTempDirectory(cluster.top(), "container");
     Path ready = Path.of(point + ".ready");
     // Private copies of other mounts would keep those alive after their unmount.
-    String dropOthers = "findmnt -lnt fuse.lockstep -o TARGET | xargs -r umount -icl; \"$@\"";
+    String dropOthers =
+        "findmnt -lnt fuse.lockstep,fuseblk.lockstep -o TARGET | xargs -r umount -icl; \"$@\"";
     ProcessBuilder builder =
         new ProcessBuilder("unshare", "--pid", "--fork", "--kill-child", "--mount-proc");
     builder.command().addAll(List.of("sh", "-c", dropOthers, "sh"));

@@ -39,8 +39,8 @@ class SyncCommandIT extends ClusterCase {
   private static final String ALONE =
       """
       point=$1 package=$2
-      findmnt -ln -t fuse.lockstep -o TARGET | grep -vxF "$point" | xargs -rd '\\n' umount -icl || true
-      [[ $(findmnt -ln -t fuse.lockstep -o TARGET) == "$point" ]]
+      findmnt -ln -t fuse.lockstep,fuseblk.lockstep -o TARGET | grep -vxF "$point" | xargs -rd '\\n' umount -icl || true
+      [[ $(findmnt -ln -t fuse.lockstep,fuseblk.lockstep -o TARGET) == "$point" ]]
       systemctl() { :; }
       export -f systemctl
       PATH=$3

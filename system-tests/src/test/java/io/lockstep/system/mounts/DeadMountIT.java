@@ -101,7 +101,7 @@ class DeadMountIT extends ClusterCase {
     Path point = cluster.mount("mount-hidden", VOLUME);
     // Private copies of other mounts would keep those alive after their unmount.
     String dropOthers =
-        "findmnt -lnt fuse.lockstep -o TARGET | grep -vxF \"$0\" | xargs -r umount -icl; \"$@\"";
+        "findmnt -lnt fuse.lockstep,fuseblk.lockstep -o TARGET | grep -vxF \"$0\" | xargs -r umount -icl; \"$@\"";
     cluster.freeze("mount-hidden");
     Said said;
     try {

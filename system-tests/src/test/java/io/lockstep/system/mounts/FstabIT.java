@@ -27,7 +27,7 @@ class FstabIT extends ClusterCase {
       """
       helper=$1 helpers=$2 fstab=$3 dir=$4
       ln -s "$helper" "$helpers/mount.lockstep"
-      ln -s "$helper" "$helpers/umount.fuse.lockstep"
+      ln -s "$helper" "$helpers/umount.fuseblk.lockstep"
       mount -t overlay overlay -o "lowerdir=$helpers:/usr/sbin" /usr/sbin
       mount --bind "$fstab" /etc/fstab
       trap 'umount -i -l "$dir" 2>/dev/null || true' EXIT
@@ -106,7 +106,7 @@ class FstabIT extends ClusterCase {
     assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
     assertThat(said.out().lines())
         .containsExactly(
-            source + " fuse.lockstep",
+            source + " fuseblk.lockstep",
             "rw,nosuid,nodev,noatime,nosymfollow",
             "inside",
             "busy",

@@ -30,7 +30,7 @@ class MountHelperIT extends ClusterCase {
       """
       tree=$1 source=$2 secret=$3
       # Private copies of other mounts would keep those alive after their unmount.
-      umount -aicl -t fuse.lockstep
+      umount -aicl -t fuse.lockstep,fuseblk.lockstep
       top=$(mktemp -d -p /tmp)
       mount -t tmpfs -o mode=755 tmpfs "$top"
       trap 'cd /; kill -KILL "$(pid)" || true; umount -l "$top"; rmdir "$top"' EXIT
@@ -55,7 +55,7 @@ class MountHelperIT extends ClusterCase {
       lockstep() { "${as[@]}" "$top/tree/lockstep" "$@"; }
       start() { lockstep mount "$source" "$point" --secret-file home/secret "$@" >&2; }
       pid() { basename "$(compgen -G "$top/home/.lockstep/mounts/*.ready")" .ready | grep .; }
-      row() { findmnt -n -t fuse.lockstep -o "$1" | grep . || echo unmounted; }
+      row() { findmnt -n -t fuse.lockstep,fuseblk.lockstep -o "$1" | grep . || echo unmounted; }
       terminate() {
         local process; process=$(pid)
         kill -TERM "$process"
@@ -126,7 +126,7 @@ class MountHelperIT extends ClusterCase {
         """;
     assertThat(run(script))
         .containsExactly(
-            "fuse.lockstep",
+            "fuseblk.lockstep",
             "unmounted",
             "exit code 1",
             "lockstep: no fusermount3, which users other than root need: install the package fuse3");

@@ -30,7 +30,7 @@ class MountTablesIT extends ClusterCase {
       cd "$4"
       mkdir sbin 'my files'
       dir="$PWD/my files"
-      for name in mount mount.fuse umount.fuse; do ln -s "${lockstep%/*}/tools/package/mount.lockstep" sbin/$name.lockstep; done
+      for name in mount {,u}mount.fuse{,blk}; do ln -s "${lockstep%/*}/tools/package/mount.lockstep" sbin/$name.lockstep; done
       mount -t overlay overlay -o "lowerdir=$PWD/sbin:/usr/sbin" /usr/sbin
       touch fstab
       mount --bind fstab /etc/fstab
@@ -163,7 +163,7 @@ class MountTablesIT extends ClusterCase {
             mount "$dir"; findmnt -n -o FSTYPE "$dir"
             umount "$dir"; ls "$dir/a"
             """);
-    assertThat(said).hasSize(5).endsWith("fuse.lockstep", "b");
+    assertThat(said).hasSize(5).endsWith("fuseblk.lockstep", "b");
     assertThat(said.get(0)).contains("is not empty", "such as a/b/file");
     assertThat(said.get(1)).contains("is not empty", "such as a/link");
     assertThat(said.get(2)).contains("the mount on " + top + "/my files/a/b would be hidden");
@@ -189,7 +189,7 @@ class MountTablesIT extends ClusterCase {
     assertThat(said.get(0)).contains("is not empty", "such as file");
     assertThat(said.get(1)).contains("/my files/below would be hidden");
     assertThat(said.get(2)).as("the magic number of FUSE").isEqualTo("65735546");
-    assertThat(said.get(3)).contains("is already a mount point (fuse.lockstep)");
+    assertThat(said.get(3)).contains("is already a mount point (fuseblk.lockstep)");
     assertThat(said.get(4)).contains("not one of Lockstep");
   }
 }

@@ -75,7 +75,7 @@ final class UmountCommand implements Callable<Integer> {
     if (row.isEmpty()) {
       throw UserError.failed("nothing is mounted on %s", mount.directory());
     }
-    if (!row.get().type().equals(MountTable.LOCKSTEP)) {
+    if (!row.get().isLockstep()) {
       throw UserError.failed(
           "%s is a mount of type %s, not one of Lockstep", mount.directory(), row.get().type());
     }

@@ -1,6 +1,7 @@
 package io.lockstep.tools.machine;
 
 import io.lockstep.core.DurableFiles;
+import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.DiskList;
@@ -222,7 +223,7 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
   }
 
   private static boolean isVolume(Path path) throws IOException {
-    return Files.getFileStore(path).type().equals("fuse.lockstep");
+    return MountTable.isLockstep(Files.getFileStore(path).type());
   }
 
   private static Object device(Path path) throws IOException {

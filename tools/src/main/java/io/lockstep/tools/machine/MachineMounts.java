@@ -37,7 +37,7 @@ public final class MachineMounts {
    */
   private static final String SCRIPT =
       """
-      if ((EUID == 0)) && timeout -s KILL 10 findmnt --fstab -t lockstep,fuse.lockstep -M "$2" >/dev/null; then
+      if ((EUID == 0)) && timeout -s KILL 10 findmnt --fstab -t lockstep,fuse.lockstep,fuseblk.lockstep -M "$2" >/dev/null; then
         [[ $(systemctl show -P SourcePath "$2") != /etc/fstab ]] || exec systemctl start "$2"
         exec mount "$2"
       fi

@@ -50,7 +50,7 @@ public final class MountCopies {
     for (String process : processes) {
       if (namespaces.add(namespace(process))) {
         rows(process).stream()
-            .filter(row -> row.device() == mount.device() && row.type().equals(mount.type()))
+            .filter(row -> row.device() == mount.device())
             .filter(row -> row.id() != mount.id())
             .forEach(row -> copies.add(new Copy(process, row)));
       }

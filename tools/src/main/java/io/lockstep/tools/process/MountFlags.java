@@ -76,7 +76,7 @@ public record MountFlags(
       Pattern.compile(
           "|defaults|nofail|_netdev|async|silent|loud|symfollow|sloppy|no(users?|owner|group)"
               + "|default_permissions|no(rel|strict)atime|(no)?(auto|diratime|lazytime|iversion|mand|intr)"
-              + "|seclabel|(user|group)_id=[0-9]+|(?i:x-|comment=|user=|u?helper=).*");
+              + "|seclabel|(user_id|group_id|blksize)=[0-9]+|(?i:x-|comment=|user=|u?helper=).*");
 
   /** mount(8) decides who may mount; these are the kernel options that follow from each choice. */
   private static final Map<String, List<String>> ANYBODY =

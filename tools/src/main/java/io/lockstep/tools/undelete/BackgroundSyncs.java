@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Syncs and closes files on other threads, so that many small files share the waits for the disks.
- * One syncfs(2) would not do: it does not reach a FUSE mount. Guarded by its semaphore.
+ * One syncfs(2) would not do: it does not reach every mount. Guarded by its semaphore.
  */
 final class BackgroundSyncs implements AutoCloseable {
   private static final int UNDER_WAY_MAX = 8;

@@ -43,7 +43,7 @@ record MountedSnapshots(RawPath root) {
               .filter(row -> row.directory().equals(directory))
               .reduce((a, b) -> b);
       if (top.isPresent()) {
-        if (top.get().type().equals(MountTable.LOCKSTEP)) {
+        if (top.get().isLockstep()) {
           return new MountedSnapshots(above);
         }
         break;

@@ -56,7 +56,7 @@ class InstallUnitsTest {
         .contains("ExecStop=-/usr/bin/timeout 60 \"" + tree + "/tools/package/sync-mounts\"");
     assertThat(run("cd root/etc/systemd/system-generators; stat -c %a *; head -n 1 *").lines())
         .containsExactly("755", "#!/bin/bash");
-    assertThat(run("readlink root/sbin/{mount,mount.fuse,umount.fuse}.lockstep").lines())
+    assertThat(run("readlink root/sbin/{mount,{,u}mount.fuse{,blk}}.lockstep").lines())
         .containsOnly(tree + "/tools/package/mount.lockstep");
     assertThat(top.resolve("root/usr/local/bin/lockstep").toRealPath()).hasParent(tree);
   }

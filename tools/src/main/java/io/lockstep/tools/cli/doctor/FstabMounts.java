@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
 /** Finds the volumes that fstab wants mounted, and that are not. Immutable. */
 final class FstabMounts {
   private static final Pattern LINE =
-      Pattern.compile("\\s*[^#\\s]\\S*\\s+(/\\S*)\\s+(?:fuse\\.)?lockstep(?:\\s+(\\S*).*)?");
+      Pattern.compile(
+          "\\s*[^#\\s]\\S*\\s+(/\\S*)\\s+(?:fuse(?:blk)?\\.)?lockstep(?:\\s+(\\S*).*)?");
   private static final Pattern ON_DEMAND =
       Pattern.compile("(^|,)(noauto|x-systemd\\.automount)(,|$)");
 

@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli.doctor;
 
+import io.lockstep.core.Shell;
 import io.lockstep.fs.fuse.MountTable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -32,8 +33,7 @@ public final class ToolNotes {
 
   private ToolNotes(Path root, MountTable table) {
     this.root = root;
-    this.mounts =
-        table.rows().stream().filter(row -> row.type().equals(MountTable.LOCKSTEP)).toList();
+    this.mounts = table.rows().stream().filter(MountTable.Row::isLockstep).toList();
   }
 
   /**
@@ -41,25 +41,42 @@ public final class ToolNotes {
    */
   public static List<String> of(Path root) throws IOException {
     ToolNotes notes = new ToolNotes(root, MountTable.read(root.resolve("proc/self/mountinfo")));
-    return Stream.of(notes.updatedb(), notes.containers(), notes.libvirt(), notes.ganesha())
+    return Stream.of(
+            notes.sync(), notes.updatedb(), notes.containers(), notes.libvirt(), notes.ganesha())
         .flatMap(Optional::stream)
         .toList();
+  }
+
+  private Optional<String> sync() {
+    return mounts.stream()
+        .filter(mount -> mount.type().equals(MountTable.LOCKSTEP))
+        .findFirst()
+        .map(mount ->
+            "sync and sync -f do not reach %s: use sync -d %s, or %s"
+                .formatted(
+                    mount.directory(),
+                    Shell.quote(mount.directory()),
+                    mount.owner() == 0
+                        ? "mount it again with feature level 7 and a free loop device"
+                        : "let root mount it"));
   }
 
   private Optional<String> updatedb() {
     String config = text("etc/updatedb.conf");
     // The file stays when its package is removed.
     if (config.isEmpty()
-        || !existsAny("usr/bin/updatedb", "usr/sbin/updatedb", "usr/sbin/updatedb.plocate")
-        || values(config, "PRUNEFS").anyMatch(MountTable.LOCKSTEP::equalsIgnoreCase)) {
+        || !existsAny("usr/bin/updatedb", "usr/sbin/updatedb", "usr/sbin/updatedb.plocate")) {
       return Optional.empty();
     }
-    return directories()
-        .filter(mount -> values(config, "PRUNEPATHS").noneMatch(path -> isIn(mount, path)))
+    return mounts.stream()
+        .filter(mount -> values(config, "PRUNEFS").noneMatch(mount.type()::equalsIgnoreCase))
+        .filter(mount ->
+            values(config, "PRUNEPATHS")
+                .noneMatch(path -> isIn(mount.directory(), /* directory= */ path)))
         .findFirst()
         .map(mount ->
             "updatedb lists all of %s every night: add %s to PRUNEFS in /etc/updatedb.conf"
-                .formatted(mount, MountTable.LOCKSTEP));
+                .formatted(mount.directory(), mount.type()));
   }
 
   private static Stream<String> values(String config, String variable) {

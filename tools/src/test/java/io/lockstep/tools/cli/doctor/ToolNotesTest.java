@@ -14,7 +14,7 @@ class ToolNotesTest {
   private static final String MOUNTS =
       """
       20 1 8:1 / / rw %s- ext4 /dev/sda1 rw
-      30 20 0:50 / /srv/music rw - fuse.lockstep oak:/music rw,user_id=0
+      30 20 7:50 / /srv/music rw - fuseblk.lockstep oak:/music rw,user_id=0
       """;
 
   @TempDir Path root;
@@ -32,13 +32,27 @@ class ToolNotesTest {
   }
 
   @Test
+  void mountWithoutALoopDeviceIsNoted() throws IOException {
+    String plain = MOUNTS.formatted("").replace("fuseblk", "fuse");
+    assertThat(with("proc/self/mountinfo", plain))
+        .singleElement()
+        .asString()
+        .contains("sync -d /srv/music", "a free loop device");
+    assertThat(with("proc/self/mountinfo", plain.replace("user_id=0", "user_id=1000")))
+        .singleElement()
+        .asString()
+        .contains("sync -d /srv/music", "let root mount it");
+  }
+
+  @Test
   void updatedbIsNotedUntilItSkipsTheMount() throws IOException {
     String file = "etc/updatedb.conf";
-    assertThat(with(file, "# PRUNEFS=\"fuse.lockstep\"\nPRUNEFS=\"nfs fuse\"\n")).isEmpty();
+    assertThat(with(file, "# PRUNEFS=\"fuseblk.lockstep\"\nPRUNEFS=\"nfs fuse.lockstep\"\n"))
+        .isEmpty();
     assertThat(with("usr/bin/updatedb", "")).singleElement().asString().contains("PRUNEFS");
     assertThat(with(file, "PRUNEPATHS=\" /srv/mus\"\n")).hasSize(1);
     assertThat(with(file, "PRUNEPATHS=\"/tmp /srv\"\n")).isEmpty();
-    assertThat(with(file, "PRUNEFS = \"nfs\tFUSE.Lockstep\"\r\n")).isEmpty();
+    assertThat(with(file, "PRUNEFS = \"nfs\tFUSEBLK.Lockstep\"\r\n")).isEmpty();
   }
 
   @Test
