@@ -43,6 +43,27 @@ final class Mounter {
    * @param syncNotes the memory for a {@link SyncDevice}; empty if the mount must have none
    */
   static Mounted mount(MountOptions options, Optional<ByteBuffer> syncNotes) throws MountFailed {
+    if (syncNotes.isEmpty() || !FuseSystem.isRoot()) {
+      return new Mounted(mountPlain(options), Optional.empty());
+    }
+    int device = openDevice();
+    try {
+      SyncDevice sync =
+          SyncDevice.create(
+              device,
+              syncNotes.get(),
+              options.source(),
+              (nodes, path) -> callIn(nodes, () -> mountOnDevice(options, device, path)));
+      return new Mounted(new FuseDevice(device), Optional.of(sync));
+    } catch (IOException e) {
+      C.close(device);
+      Mounted plain = new Mounted(mountPlain(options), Optional.empty());
+      LOG.warn("sync(2) does not reach this mount, which has no loop device: {}", e.getMessage());
+      return plain;
+    }
+  }
+
+  private static int openDevice() throws MountFailed {
     int device = C.open("/dev/fuse", O_RDWR | O_CLOEXEC);
     if (device < 0) {
       int errno = MountCalls.errno();
@@ -51,38 +72,31 @@ final class Mounter {
               + C.strerror(errno)
               + "; load the kernel module with 'modprobe fuse', or give a container that device");
     }
+    return device;
+  }
+
+  private static int mountOnDevice(MountOptions options, int device, String node) {
+    String blocks = ",blksize=" + LoopDevice.BLOCK_BYTES;
+    return callMount(options, device, node, MountTable.LOCKSTEP_ON_DEVICE, blocks);
+  }
+
+  private static int callMount(
+      MountOptions options, int device, String source, String type, String moreText) {
     KernelOptions kernel = new KernelOptions(options);
     byte[] target = NativeText.of(options.mountPoint().toAbsolutePath().toString());
-    String text = kernel.text(device, C.getuid(), C.getgid());
-    if (syncNotes.isPresent() && FuseSystem.isRoot()) {
-      byte[] blockText = NativeText.of(text + ",blksize=" + LoopDevice.BLOCK_BYTES);
-      SyncDevice.MountOn mount =
-          (nodes, path) ->
-              callIn(
-                  nodes,
-                  () ->
-                      C.mount(
-                          NativeText.of(path),
-                          target,
-                          MountTable.LOCKSTEP_ON_DEVICE,
-                          kernel.flags(),
-                          blockText));
-      try {
-        SyncDevice sync = SyncDevice.create(device, syncNotes.get(), options.source(), mount);
-        return new Mounted(new FuseDevice(device), Optional.of(sync));
-      } catch (IOException e) {
-        LOG.warn("sync(2) will not reach this mount, which has no loop device: {}", e.getMessage());
-      }
-    }
-    byte[] source = NativeText.of(options.source());
-    if (C.mount(source, target, MountTable.LOCKSTEP, kernel.flags(), NativeText.of(text)) == 0) {
-      return new Mounted(new FuseDevice(device), Optional.empty());
+    byte[] text = NativeText.of(kernel.text(device, C.getuid(), C.getgid()) + moreText);
+    return C.mount(NativeText.of(source), target, type, kernel.flags(), text);
+  }
+
+  private static FuseDevice mountPlain(MountOptions options) throws MountFailed {
+    int device = openDevice();
+    if (callMount(options, device, options.source(), MountTable.LOCKSTEP, "") == 0) {
+      return new FuseDevice(device);
     }
     int errno = MountCalls.errno();
     C.close(device);
     if (errno == ErrorCodes.EPERM() && !FuseSystem.isRoot()) {
-      return new Mounted(
-          Fusermount.mount(options.mountPoint(), kernel.forFusermount()), Optional.empty());
+      return Fusermount.mount(options.mountPoint(), new KernelOptions(options).forFusermount());
     }
     throw new MountFailed(
         "the kernel refuses to mount %s: %s%s"

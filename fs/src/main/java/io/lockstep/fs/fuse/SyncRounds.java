@@ -56,6 +56,7 @@ final class SyncRounds implements AutoCloseable {
   /** The round whose verdict has not been taken. */
   private @Nullable CompletableFuture<Verdict> round;
 
+  private boolean owesFailure;
   private volatile long progressNs;
   private volatile boolean closed;
 
@@ -73,11 +74,22 @@ final class SyncRounds implements AutoCloseable {
   /** Waits for a round that begins after this call has begun. */
   Verdict run() {
     if (round != null) {
-      Verdict earlier = await();
-      if (round != null || earlier == Verdict.FAILED) {
-        return earlier;
-      }
+      await();
     }
+    if (round != null) {
+      return Verdict.LATE;
+    }
+    Verdict verdict = runNext();
+    if (verdict == Verdict.FAILED) {
+      // It may have stopped at a loss. sync(2) hides that, so all else has to be durable.
+      verdict = runNext();
+    }
+    boolean reports = owesFailure;
+    owesFailure = false;
+    return reports ? Verdict.FAILED : verdict;
+  }
+
+  private Verdict runNext() {
     CompletableFuture<Verdict> next = new CompletableFuture<>();
     round = next;
     progressNs = clock.getAsLong();
@@ -97,6 +109,7 @@ final class SyncRounds implements AutoCloseable {
     }
     Verdict verdict = round.join();
     round = null;
+    owesFailure |= verdict == Verdict.FAILED;
     return verdict;
   }
 

@@ -68,6 +68,14 @@ class SyncRoundsTest {
   }
 
   @Test
+  void syncGoesOnAfterALoss() {
+    rounds.onServing(this::sync);
+    outage.complete(ErrorCode.IO_ERROR);
+    assertThat(rounds.run()).isEqualTo(Verdict.FAILED);
+    assertThat(syncs).hasValue(2);
+  }
+
+  @Test
   void successorWithoutAMasterHoldsAnUnmountOnlyBriefly() {
     mounted = false;
     assertThat(rounds.run()).isEqualTo(Verdict.LATE);
@@ -77,13 +85,16 @@ class SyncRoundsTest {
 
   @Test
   void answeringWithAnEarlierRoundIsCaught() {
-    Patch.of("io.lockstep.fs.fuse.SyncRounds", "round != null || earlier == Verdict.FAILED", "true")
+    Patch.of(
+            "io.lockstep.fs.fuse.SyncRounds",
+            "if (round != null) { await(); }",
+            "if (round != null) { return await(); }")
         .assertCaughtBy(() -> new SyncRoundsTest().firstSyncAfterAnOutageHasARoundOfItsOwn());
   }
 
   @Test
   void forgettingTheLossOfAnEarlierRoundIsCaught() {
-    Patch.of("io.lockstep.fs.fuse.SyncRounds", " || earlier == Verdict.FAILED", "")
+    Patch.of("io.lockstep.fs.fuse.SyncRounds", "owesFailure |= verdict", "owesFailure = verdict")
         .assertCaughtBy(() -> new SyncRoundsTest().lossThatNoSyncHasWaitedForFailsTheNextOne());
   }
 }
