@@ -41,11 +41,19 @@ def waits(result):
     return not wait([result], 0.5).done
 
 
+def is_stopped(pid):
+    """All threads get their signal once the first one has stopped."""
+    with open(f"/proc/{pid}/status") as status:
+        return "State:\tT" in status.read()
+
+
 @contextmanager
 def stopped(pids):
     try:
         for pid in pids:
             os.kill(pid, signal.SIGSTOP)
+        while not all(map(is_stopped, pids)):
+            time.sleep(0.001)
         yield
     finally:
         for pid in pids:
