@@ -1,15 +1,18 @@
 """habits.py SCENE A B [ARGUMENT]: what Linux's programs assume of a filesystem, on one new directory as two mounts show it.
 
-If MEANWHILE is set, the first three scenes run that shell command at their critical moment.
+If MEANWHILE is set, some scenes run that shell command at their critical moment.
 """
 
 import ctypes
+import errno
 import fcntl
 import itertools
 import mmap
 import multiprocessing
 import os
+import shutil
 import signal
+import sqlite3
 import stat
 import struct
 import subprocess
@@ -195,6 +198,158 @@ def buffers(a: Path, b: Path, _: str) -> None:
         file.writelines("x" * 63 + "\n" for _ in range(1 << 16))
     assert writes_so_far() - before < 80
     assert [os.stat(b / "lines").st_blksize, os.stat(b).st_blksize, os.statvfs(b).f_bsize] == [1 << 16, 4096, 4096]
+
+
+def side_by_side(work: Callable[..., None], *arguments: tuple) -> None:
+    children = [multiprocessing.Process(target=work, args=each) for each in arguments]
+    for child in children:
+        child.start()
+    for child in children:
+        child.join()
+    assert [child.exitcode for child in children] == [0] * len(children)
+
+
+def mapped(path: Path) -> mmap.mmap:
+    file = os.open(path, os.O_RDWR)
+    # Pages that read(2) has fetched are mapped without a request.
+    os.pread(file, 1, 0)
+    return mmap.mmap(file, 0)
+
+
+def count_in_place(path: Path, own: int, turns: int) -> None:
+    """Raises a counter in each page until it has seen the other mount's counter change so often. The kernel keeps writing back."""
+    pages = mapped(path)
+    file = os.open(path, os.O_RDWR)
+    begin_write_back = ctypes.CDLL(None).sync_file_range
+    counters = memoryview(pages).cast("q")
+    count, seen = 0, set()
+    while len(seen) <= turns and not counters[2]:
+        for at in range(own, len(counters), 512):
+            assert counters[at] == count, f"{counters[at]} at {at}, after a store of {count}"
+            counters[at] += 1
+        count += 1
+        seen.add(counters[1 - own])
+        if count % 2:
+            begin_write_back(file, ctypes.c_long(0), ctypes.c_long(0), 2)
+    counters[2] = 1
+    pages.flush()
+
+
+def storing(a: Path, b: Path, mebibytes: str) -> None:
+    """Two mounts change other bytes of the same pages: in turns, at once, and after more stores than one second writes back."""
+    (a / "turns").write_bytes(bytes(4096))
+    one, two = mapped(a / "turns"), mapped(b / "turns")
+    for count in range(1, 6):
+        assert one[0] == two[0] == one[0] == count - 1
+        one[0], two[2000] = count, count
+    assert [(d / "turns").read_bytes()[:2001:2000] for d in (a, b)] == [b"\5\5"] * 2
+
+    (a / "raced").write_bytes(bytes(3 << 12))
+    side_by_side(count_in_place, (a / "raced", 0, 15), (b / "raced", 1, 15))
+
+    pages = int(mebibytes) << 8
+    (a / "large").write_bytes(bytes(pages << 12))
+    one, two = mapped(a / "large"), mapped(b / "large")
+    one[::4096] = b"a" * pages
+    two[-1] = ord("b")
+    assert two[::4096] == b"a" * pages
+    assert one[-1] == ord("b")
+
+
+def connect(path: Path) -> sqlite3.Connection:
+    return sqlite3.connect(path, timeout=PATIENCE_SECONDS, isolation_level=None)
+
+
+def insert_and_count(path: Path, commits: int) -> None:
+    database = connect(path)
+    for count in range(1, commits + 1):
+        database.execute("insert into rows values (?)", (os.getpid(),))
+        assert database.execute("select count(*) from rows where writer = ?", (os.getpid(),)).fetchone() == (count,)
+        time.sleep(0.01)
+
+
+def committing(a: Path, b: Path, commits: str) -> None:
+    """In WAL mode, the processes of SQLite share an index through a mapping."""
+    first = connect(a / "db")
+    first.executescript("pragma journal_mode=wal; create table rows(writer); create index writers on rows(writer)")
+    second = connect(b / "db")
+    for count, database in enumerate([first, second] * 5):
+        assert database.execute("select count(*) from rows").fetchone() == (count,)
+        database.execute("insert into rows values (0)")
+    first.close()
+    second.close()
+    side_by_side(insert_and_count, *[(d / "db", int(commits)) for d in (a, b, b)])
+    last = connect(a / "db")
+    assert last.execute("select count(*) from rows").fetchone() == (10 + 3 * int(commits),)
+    assert last.execute("pragma integrity_check").fetchone() == ("ok",)
+
+
+def querying(a: Path, b: Path, queries: str) -> None:
+    """Two mounts only read databases, in turns. Each query goes beyond the cache of SQLite, and in WAL mode to the log."""
+    for mode in "delete", "wal":
+        first = connect(a / mode)
+        first.executescript(f"pragma journal_mode={mode}; create table rows(text)")
+        first.execute("insert into rows values (zeroblob(200000))")
+        readers = [first, connect(b / mode)]
+        for database in readers:
+            database.execute("pragma cache_size=1")
+        for database in readers * int(queries):
+            assert database.execute("select length(hex(text)) from rows").fetchone() == (400000,)
+
+
+def append_lines(path: Path, writer: int, flags: int, count: int) -> None:
+    """The lines have 16 bytes, because the kernel splits a write at the end of a page."""
+    file = os.open(path, flags)
+    for number in range(count):
+        os.pwritev(file, [b"%7d" % writer, b"%8d\n" % number], 0, os.RWF_APPEND)
+        time.sleep(number % 3 / 5000)
+
+
+def appending(a: Path, b: Path, count: str) -> None:
+    """The kernel does not pass RWF_APPEND on. Without the flag, a write at the end that it knows stays there."""
+    (a / "turns").touch()
+    for flags in os.O_WRONLY, os.O_RDWR, os.O_RDWR | os.O_DIRECT:
+        files = [os.open(d / "turns", flags | os.O_TRUNC) for d in (a, b)]
+        lines = [b"%d\n" % number * 999 for number in range(8)]
+        for file, line in zip(itertools.cycle(files), lines):
+            os.pwritev(file, [line], 0, os.RWF_APPEND)
+        assert [(d / "turns").read_bytes() for d in (a, b)] == [b"".join(lines)] * 2
+        os.pwritev(files[1], [b"new"], 0, os.RWF_APPEND)
+        os.pwritev(files[0], [b"N"], len(b"".join(lines)), os.RWF_DSYNC)
+        assert (b / "turns").read_bytes() == b"".join(lines) + b"New"
+
+    (a / "raced").touch()
+    writers = [(a, os.O_WRONLY), (b, os.O_WRONLY), (b, os.O_RDWR)]
+    side_by_side(append_lines, *[(d / "raced", writer, flags, int(count)) for writer, (d, flags) in enumerate(writers)])
+    found = [tuple(map(int, line.split())) for line in (a / "raced").read_bytes().splitlines()]
+    assert sorted(found, key=lambda line: line[0]) == list(itertools.product(range(3), range(int(count))))
+
+
+def is_busy(call: Callable[[], object]) -> bool:
+    try:
+        call()
+    except OSError as error:
+        if error.errno != errno.ETXTBSY:
+            raise
+        return True
+    return False
+
+
+def running(a: Path, b: Path, _: str) -> None:
+    """A program that runs on one mount cannot be changed on the other, and one that is being changed cannot run."""
+    shutil.copy("/bin/cat", b / "cat")
+    with subprocess.Popen([a / "cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as cat:
+        # This takes the exclusive lease, under which an open needs no message.
+        os.utime(b / "cat")
+        assert is_busy(lambda: shutil.copy("/bin/true", b / "cat"))
+        meanwhile()
+        os.listdir(a)
+        assert is_busy(lambda: os.truncate(b / "cat", 0))
+        assert cat.communicate(b"alive") == (b"alive", None)
+    with (b / "cat").open("r+b"):
+        assert is_busy(lambda: subprocess.run([a / "cat"], stdin=subprocess.DEVNULL, check=True))
+    shutil.copy("/bin/true", b / "cat")
+    subprocess.run([a / "cat", "absent"], check=True)
 
 
 if __name__ == "__main__":

@@ -11,6 +11,9 @@ public final class Limits {
   /** Objects up to this size are copied for snapshots many in one request. */
   public static final int SMALL_COPY_BYTES = 256 << 10;
 
+  /** How many files that it runs, or executable files that it writes, a mount protects (P60). */
+  public static final int PROGRAM_USES_MAX = 1024;
+
   private Limits() {}
 
   /** Bytes of one name in a directory, as on Linux. */

@@ -286,6 +286,7 @@ public final class MountClient {
     public void reportThrough(MasterClient client) {
       client.setOpenInodes(vfs::openInodes);
       client.setKeptInodes(vfs.files()::keptInodes);
+      client.setPrograms(vfs.files()::programs);
       client.setFileCounts(vfs.operations().byFile());
       client.setWaiting(MountClient.this::describeWaiting);
       client.setLostFiles(MountClient.this::describeLostFiles);

@@ -11,6 +11,10 @@ public final class LinuxFlags {
   private static final int O_ACCMODE = 3;
   private static final int O_WRONLY = 1;
   private static final int O_RDWR = 2;
+
+  /** The kernel adds this for execve(2), and removes it from the flags of open(2). */
+  private static final int FMODE_EXEC = 040;
+
   private static final int O_EXCL = 0200;
   static final int O_TRUNC = 01000;
   private static final int O_APPEND = 02000;
@@ -81,7 +85,8 @@ public final class LinuxFlags {
         (flags & O_EXCL) != 0,
         (flags & O_TRUNC) != 0,
         isDirect(flags),
-        isAppend(flags));
+        isAppend(flags),
+        (flags & FMODE_EXEC) != 0);
   }
 
   static boolean isDirect(int flags) {

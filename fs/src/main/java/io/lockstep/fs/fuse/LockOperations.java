@@ -122,6 +122,7 @@ final class LockOperations {
     LockSpec spec = in.lock(frame.inode(in.node()));
     LockAction action = action(in.lockType());
     long handle = in.handle();
+    frame.mappings().beforeLock(spec, action);
     Runnable onGranted =
         frame.fences().beforeLock(handle, spec, action, () -> !locks.owesLoss(handle));
     long number = in.unique();
@@ -162,6 +163,8 @@ final class LockOperations {
   private void finish(Call call, ErrorCode code) {
     if (code.isOk()) {
       call.onGranted.run();
+    } else {
+      frame.mappings().onLockRefused(call.spec, call.action);
     }
     answer(call.number, code);
   }

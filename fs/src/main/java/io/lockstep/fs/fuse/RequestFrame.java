@@ -4,6 +4,7 @@ import io.lockstep.core.Check.BrokenInvariant;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
+import io.lockstep.fs.kernel.SharedMappings;
 import io.lockstep.fs.kernel.VanishedNodes;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
@@ -40,6 +41,10 @@ final class RequestFrame {
 
   LockFences fences() {
     return fences;
+  }
+
+  SharedMappings mappings() {
+    return caches.mappings();
   }
 
   long inode(long node) {

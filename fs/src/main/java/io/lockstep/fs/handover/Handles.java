@@ -112,7 +112,8 @@ final class Handles {
     }
     OpenMode mode =
         new OpenMode(
-            kept.getRead(), kept.getWrite(), false, false, kept.getDirect(), kept.getAppend());
+                kept.getRead(), kept.getWrite(), false, false, kept.getDirect(), kept.getAppend())
+            .withProgram(kept.getProgram());
     vfs.files().inherit(kept.getHandle(), kept.getInode(), kept.getSet(), mode, kept.getUser());
     OpenFile file = vfs.files().get(kept.getHandle());
     if (kept.getLostWrites()) {
@@ -215,6 +216,7 @@ final class Handles {
             .setWrite(file.mode().write())
             .setDirect(file.mode().direct())
             .setAppend(file.mode().append())
+            .setProgram(file.mode().program())
             .setWriter(file.descriptor().writer())
             .build();
     log.put(KeptFile.entry(kept));

@@ -67,6 +67,7 @@ public final class KernelCaches {
   private final Timeouts timeouts;
   private final ReadBacks readBacks;
   private final CrashedWriters crashed;
+  private final SharedMappings mappings;
   private final FailedWrites failed = new FailedWrites(Sender::of);
 
   /**
@@ -97,6 +98,7 @@ public final class KernelCaches {
     this.timeouts = new Timeouts(vfs, nodes, moved, acls, known, looseSeconds);
     this.readBacks = new ReadBacks(vfs.files());
     this.crashed = new CrashedWriters(vfs.files(), vfs.locks());
+    this.mappings = new SharedMappings(vfs, inode -> fetchStores(node(inode)));
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
     vfs.locks().onLost(inode -> kernel.drop(node(inode)));
@@ -105,6 +107,10 @@ public final class KernelCaches {
 
   public KernelOwners owners() {
     return owners;
+  }
+
+  public SharedMappings mappings() {
+    return mappings;
   }
 
   public long node(long inode) {
@@ -157,6 +163,7 @@ public final class KernelCaches {
       return entry(node(found.getInode()), found);
     }
     readBacks.onLookedUp(thread, found.getInode());
+    mappings.onFound(inode(parent), name, found.getInode(), 0);
     long node = nodeIn(thread, parent, found);
     if (found.getType() == FileType.DIRECTORY && node == node(found.getInode())) {
       vfs.loans().onFound(inode(parent), name, found.getInode());
@@ -378,6 +385,9 @@ public final class KernelCaches {
         name == null
             ? vfs.files().createTemporary(caller, inode(parent), permissions, mode)
             : vfs.files().create(caller, inode(parent), name, permissions, mode, needsKernel);
+    if (name != null && mode.read() && mode.write()) {
+      mappings.onFound(inode(parent), name, file.attributes().getInode(), 1);
+    }
     return new NewFile(created(file.attributes()), file.handle());
   }
 
@@ -391,7 +401,7 @@ public final class KernelCaches {
       resized.run();
     }
     if (mode.truncate()) {
-      sizes.onTold(node, 0);
+      sizes.onEmptied(node);
     }
     if (looseSeconds > 0 && !vfs.options().isSnapshot()) {
       // The size that the kernel keeps may be older than a close on another mount.
@@ -413,15 +423,17 @@ public final class KernelCaches {
    */
   public Runnable beforeRead(int thread, long node, long handle, Range bytes, boolean direct)
       throws Outcome {
-    Runnable ended = bypassed.beforeRead(node, handle, bytes, direct);
     if (direct) {
-      return ended;
+      return bypassed.beforeRead(node, handle, bytes, true);
     }
+    Runnable filled = mappings.beforeFill(inode(node), handle);
+    Runnable ended = bypassed.beforeRead(node, handle, bytes, false);
     sizes.beforePagedRead(node);
     Runnable answered = overtaken.beforeRead(thread, node, bytes);
     return () -> {
       ended.run();
       answered.run();
+      filled.run();
     };
   }
 
@@ -450,6 +462,14 @@ public final class KernelCaches {
     return count;
   }
 
+  /** Whether the kernel may have chosen the offset of this write, because of RWF_APPEND. */
+  boolean mayBeUnmarkedAppend(Write write) {
+    return !write.append()
+        && write.thread() != 0
+        && write.route() != Write.Route.MAPPING
+        && sizes.mayEndAt(write.node(), write.bytes().offset());
+  }
+
   /**
    * Stores the bytes of a write, and then answers it.
    *
@@ -460,6 +480,10 @@ public final class KernelCaches {
     try {
       if (write.route() != Write.Route.MAPPING) {
         readBacks.onWrite(write.thread(), write.handle());
+      }
+      if (write.route() != Write.Route.DIRECT) {
+        // The write takes the exclusive lease anyway, but a recall must know of its pages.
+        mappings.beforeFill(inode(write.node()), write.handle()).run();
       }
       failed.checkPiece(write);
       sizes.write(

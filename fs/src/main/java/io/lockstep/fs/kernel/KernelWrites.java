@@ -82,12 +82,15 @@ public final class KernelWrites {
       Runnable answer)
       throws Outcome {
     long[] offset = new long[1];
-    caches.write(write, bytes, () -> offset[0] = store(write, bytes, durability, lost), answer);
+    boolean mayAppend = caches.mayBeUnmarkedAppend(write);
+    caches.write(
+        write, bytes, () -> offset[0] = store(write, mayAppend, bytes, durability, lost), answer);
     return offset[0];
   }
 
   private long store(
       Write write,
+      boolean mayAppend,
       ByteBuffer bytes,
       Durability durability,
       @Nullable ToIntFunction<Attributes> lost)
@@ -97,20 +100,43 @@ public final class KernelWrites {
       vfs.dropPrivileges(file, lost);
     }
     long offset = write.bytes().offset();
-    if (!write.append()) {
-      vfs.files().write(write.handle(), offset, bytes, durability, write.route() == Route.MAPPING);
+    if (!write.append() && !mayAppend) {
+      overwrite(write, bytes, durability);
     } else if (!notes.wasAppended(bytes, durability != Durability.RECEIVED)) {
       offset =
-          write.route() == Route.PAGES
-              ? vfs.files().appendPaged(write.handle(), write.bytes(), bytes, durability)
-              : vfs.files()
-                  .write(write.handle(), Files.APPEND, bytes, durability, /* mapped= */ false);
+          mayAppend ? storeAtKnownEnd(write, bytes, durability) : append(write, bytes, durability);
     }
     if (write.route() != Route.MAPPING) {
       vfs.dropCapability(file);
     }
     notes.onWritten();
     return offset;
+  }
+
+  /**
+   * A request does not show RWF_APPEND, and has the end that the kernel knows for its offset. The
+   * flag matters only if the file ends elsewhere, so only then is /proc asked for it.
+   */
+  private long storeAtKnownEnd(Write write, ByteBuffer bytes, Durability durability)
+      throws Outcome {
+    long offset = write.bytes().offset();
+    if (vfs.files().tryWriteAtEnd(write.handle(), offset, bytes, durability)) {
+      return offset;
+    }
+    return Sender.isAppending(write.thread())
+        ? append(write, bytes, durability)
+        : overwrite(write, bytes, durability);
+  }
+
+  private long overwrite(Write write, ByteBuffer bytes, Durability durability) throws Outcome {
+    boolean mapped = write.route() == Route.MAPPING;
+    return vfs.files().write(write.handle(), write.bytes().offset(), bytes, durability, mapped);
+  }
+
+  private long append(Write write, ByteBuffer bytes, Durability durability) throws Outcome {
+    return write.route() == Route.PAGES
+        ? vfs.files().appendPaged(write.handle(), write.bytes(), bytes, durability)
+        : vfs.files().write(write.handle(), Files.APPEND, bytes, durability, /* mapped= */ false);
   }
 
   /** fallocate(2); {@code lost} gives the bits that the file loses. */

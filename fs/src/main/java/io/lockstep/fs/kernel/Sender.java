@@ -23,6 +23,12 @@ enum Sender {
   static final boolean ARM = "aarch64".equals(System.getProperty("os.arch"));
   private static final String FTRUNCATE = ARM ? "46" : "77";
 
+  private static final String PWRITEV2 = ARM ? "287" : "328";
+  private static final int RWF_APPEND = 0x10;
+
+  /** A second or more. A thread that waits for its write falls asleep once it gets a processor. */
+  private static final int PATIENT_TRIES = 20_000;
+
   /** The five forms of write(2), and io_submit(2). Not io_uring, which truncates, too. */
   private static final Set<String> WRITES =
       ARM
@@ -37,7 +43,7 @@ enum Sender {
    * read its system call.
    */
   static Sender of(int thread) {
-    String stack = read(thread, "stack", text -> text.contains("fuse_"));
+    String stack = read(thread, "stack", TRIES, text -> text.contains("fuse_"));
     if (stack.contains("fuse_direct_IO")) {
       return KERNEL;
     }
@@ -55,6 +61,13 @@ enum Sender {
     return CHOWNS.contains(systemCall(thread));
   }
 
+  /** Whether /proc shows that the thread waits in pwritev2(2) with RWF_APPEND. */
+  static boolean isAppending(int thread) {
+    String[] call = systemCallWithArguments(thread, PATIENT_TRIES);
+    return call[0].equals(PWRITEV2)
+        && (Long.parseUnsignedLong(call[6].substring("0x".length()), 16) & RWF_APPEND) != 0;
+  }
+
   /** Whether /proc shows that the thread is not waiting for a processor, nor using one. */
   static boolean isAtRest(int thread) {
     String state = ProcessTree.state(thread);
@@ -66,13 +79,17 @@ enum Sender {
   }
 
   static String[] systemCallWithArguments(int thread) {
-    return read(thread, "syscall", text -> !text.startsWith("running")).split(" ", -1);
+    return systemCallWithArguments(thread, TRIES);
+  }
+
+  private static String[] systemCallWithArguments(int thread, int tries) {
+    return read(thread, "syscall", tries, text -> !text.startsWith("running")).split(" ", -1);
   }
 
   /** Empty if the file cannot be read, or the thread does not fall asleep. */
-  private static String read(int thread, String file, Predicate<String> asleep) {
+  private static String read(int thread, String file, int tries, Predicate<String> asleep) {
     try {
-      for (int i = 0; i < TRIES; i++) {
+      for (int i = 0; i < tries; i++) {
         String text =
             Files.readString(Path.of("/proc/" + thread, file), StandardCharsets.ISO_8859_1);
         if (asleep.test(text)) {

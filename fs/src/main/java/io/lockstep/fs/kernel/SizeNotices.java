@@ -122,6 +122,17 @@ final class SizeNotices {
   /** The answer to a change of attributes tells the kernel this size, which it always takes. */
   void onSet(long node, long size) {
     sizes.settled(node, size);
+    sizes.imposed(node, size);
+  }
+
+  /** An open has truncated the file. */
+  void onEmptied(long node) {
+    sizes.told(node, 0);
+    sizes.imposed(node, 0);
+  }
+
+  boolean mayEndAt(long node, long offset) {
+    return sizes.mayEndAt(node, offset);
   }
 
   void onAnswered(int thread) {

@@ -27,6 +27,10 @@
  *       fuse_send_read}, {@code fuse_send_write}).
  *   <li>{@code KeptPages}, {@code PagedFiles}: An open empties the pages after its answer, unless
  *       it may keep them ({@code fuse_open}).
+ *   <li>{@code SharedMappings}: It sends no request for a mapping or a store, and maps the pages
+ *       that it has ({@code fuse_file_mmap}, {@code fuse_page_mkwrite}).
+ *   <li>{@code KernelWrites}: RWF_APPEND sets the offset to the size that it knows, and is not
+ *       passed on ({@code generic_write_checks}, {@code fuse_write_flags}).
  *   <li>{@code Timeouts}, {@code KernelSizes}: It ignores attributes that a notice or another
  *       answer has overtaken, and those that arrive while a write through the pages extends the
  *       file ({@code fuse_change_attributes}).

@@ -23,7 +23,9 @@ import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeptHandle;
+import io.lockstep.wire.message.ProgramUses;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.Inodes;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashSet;
@@ -272,6 +274,11 @@ public final class Files {
     return Math.max(0, openInodes.count() - byInode.countOutsideSnapshots());
   }
 
+  /** Internal. The files that this mount runs, and the executable ones that it writes (P60). */
+  public ProgramUses programs() {
+    return opener.programs().list();
+  }
+
   /** Whether any handle of this mount may write the file. */
   public boolean isOpenToWrite(long inode) {
     return !byInode.writers(inode).isEmpty();
@@ -363,8 +370,37 @@ public final class Files {
   public long write(
       long handle, long offset, ByteBuffer source, Durability durability, boolean mapped)
       throws Outcome {
-    boolean sync = durability != Durability.RECEIVED;
     OpenFile file = handles.get(handle);
+    FileContent content = file.content();
+    Descriptor descriptor = file.descriptor();
+    boolean sync = durability != Durability.RECEIVED;
+    Growth write =
+        mapped
+            ? () -> content.writeMapped(offset, source, sync, descriptor)
+            : () -> withRoom(file, () -> content.write(offset, source, durability, descriptor));
+    return write(file, offset, source, sync, write);
+  }
+
+  /**
+   * Internal. The same, but writes nothing and returns false unless the file ends at the offset.
+   */
+  public boolean tryWriteAtEnd(long handle, long offset, ByteBuffer source, Durability durability)
+      throws Outcome {
+    OpenFile file = handles.get(handle);
+    Growth write = () -> file.content().writeAtEnd(offset, source, durability, file.descriptor());
+    try {
+      write(file, offset, source, durability != Durability.RECEIVED, () -> withRoom(file, write));
+      return true;
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.CONFLICT) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private long write(OpenFile file, long offset, ByteBuffer source, boolean sync, Growth write)
+      throws Outcome {
     if (!file.mode().write()) {
       throw new Outcome(ErrorCode.BAD_HANDLE, "handle is not open for writing");
     }
@@ -374,11 +410,7 @@ public final class Files {
       master.awaitChanges(true);
     }
     OperationLog.phase("content");
-    long start =
-        mapped
-            ? file.content().writeMapped(offset, source, sync, file.descriptor())
-            : withRoom(
-                file, () -> file.content().write(offset, source, durability, file.descriptor()));
+    long start = write.run();
     if (sync) {
       behind.onSynced(file.inode());
     }
@@ -520,6 +552,15 @@ public final class Files {
       return setAttributes(change, file.content(), file.descriptor());
     }
     contents.awaitRoom();
+    if (change.hasSize() && Inodes.isExecutable(of)) {
+      // Only an open finds out whether another mount runs the file.
+      OpenFile file = opener.open(change.getCaller(), of.getInode(), OpenMode.READ_WRITE);
+      try {
+        return setAttributes(change, file.content(), file.descriptor());
+      } finally {
+        opener.leave(file);
+      }
+    }
     FileContent content = contents.open(of);
     Descriptor descriptor = content.newDescriptor(false);
     try {

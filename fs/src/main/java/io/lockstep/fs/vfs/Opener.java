@@ -7,8 +7,10 @@ import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.handles.OpenInodes;
 import io.lockstep.fs.snapshots.SnapshotTree;
+import io.lockstep.fs.vfs.OpenPrograms.Claim;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.leases.LeaseProposal;
+import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
@@ -20,6 +22,7 @@ import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.posix.InodeFlags;
+import io.lockstep.wire.posix.Inodes;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +36,9 @@ final class Opener {
   private static final long TAKEN_PAUSE_MIN_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
   private static final long TAKEN_PAUSE_MAX_NS = TimeUnit.MILLISECONDS.toNanos(50);
+
+  /** The master hears that a program has ended with the next renewal, which may be lost once. */
+  private static final long TEXT_BUSY_NS = TimeUnit.MILLISECONDS.toNanos(2_500);
 
   /** The file that {@link #create} made or found. */
   record Opened(Attributes attributes, OpenFile file) {}
@@ -52,6 +58,7 @@ final class Opener {
   private final WriteBehind behind;
   private final OpenInodes openInodes;
   private final FilesAhead ahead;
+  private final OpenPrograms programs = new OpenPrograms();
 
   Opener(
       MasterCalls master,
@@ -82,6 +89,10 @@ final class Opener {
 
   FilesAhead ahead() {
     return ahead;
+  }
+
+  OpenPrograms programs() {
+    return programs;
   }
 
   /** See {@link Files#inherit}. */
@@ -268,18 +279,33 @@ final class Opener {
   private OpenFile enter(long inode, OpenMode mode) throws Outcome {
     if (SnapshotTree.contains(inode)) {
       FileContent content = lookups.snapshots().open(inode);
-      return new OpenFile(inode, 0, content, content.newDescriptor(mode.direct()), mode, null);
+      Descriptor descriptor = content.newDescriptor(mode.direct());
+      return new OpenFile(inode, 0, content, descriptor, mode.withProgram(false), null);
     }
-    return openContent(register(inode, mode), mode);
+    Long busySinceNs = null;
+    while (true) {
+      try (Claim claim = programs.beginOpen(inode, mode)) {
+        OpenFile file = openContent(register(inode, mode, claim), mode);
+        claim.onOpened(file);
+        return file;
+      } catch (Outcome e) {
+        long nowNs = master.clock().nowNs();
+        busySinceNs = busySinceNs == null ? nowNs : busySinceNs;
+        if (e.code() != ErrorCode.TEXT_BUSY || nowNs - busySinceNs >= TEXT_BUSY_NS) {
+          throw e;
+        }
+      }
+      master.threads().pause(TAKEN_PAUSE_MAX_NS);
+    }
   }
 
   /** Counts a descriptor of the inode and tells the master if it is the first. */
-  private Opening register(long inode, OpenMode mode) throws Outcome {
+  private Opening register(long inode, OpenMode mode, Claim claim) throws Outcome {
     boolean first = openInodes.enter(inode, master.deadlineNs());
     Opening opening = null;
     boolean unanswered = false;
     try {
-      opening = first ? openFirst(inode, mode) : openAgain(inode, mode);
+      opening = first ? openFirst(inode, mode, claim) : openAgain(inode, mode, claim);
       return opening;
     } catch (Outcome e) {
       unanswered = e.code() == ErrorCode.TIMED_OUT || e.code() == ErrorCode.DISCONNECTED;
@@ -295,12 +321,16 @@ final class Opener {
     }
   }
 
-  private Opening openFirst(long inode, OpenMode mode) throws Outcome {
-    LeaseMode wanted = mode.write() || mode.truncate() ? LeaseMode.EXCLUSIVE : LeaseMode.SHARED;
+  private static LeaseMode leaseFor(OpenMode mode) {
+    return mode.write() || mode.truncate() ? LeaseMode.EXCLUSIVE : LeaseMode.SHARED;
+  }
+
+  private Opening openFirst(long inode, OpenMode mode, Claim claim) throws Outcome {
+    LeaseMode wanted = leaseFor(mode);
     LeaseProposal proposal = contents.propose(inode, wanted);
     boolean opened = false;
     try {
-      OpenInode open = OpenInode.newBuilder().setInode(inode).build();
+      OpenInode open = claim.request();
       Reply reply =
           master.ask(proposing(proposal).setFileLeaseMode(wanted).setOpenInode(open).build());
       opened = true;
@@ -313,12 +343,15 @@ final class Opener {
   }
 
   /** The master must hear of a new writer, or a late unlink could take its file (P32). */
-  private Opening openAgain(long inode, OpenMode mode) throws Outcome {
+  private Opening openAgain(long inode, OpenMode mode, Claim claim) throws Outcome {
     if (!mode.write() || contents.isWriter(inode)) {
-      return Opening.of(lookups.attributes(inode));
+      Attributes known = lookups.attributes(inode);
+      if (!claim.needsMaster(known)) {
+        return Opening.of(known);
+      }
     }
-    OpenInode open = OpenInode.newBuilder().setInode(inode).build();
-    Request.Builder request = Request.newBuilder().setFileLeaseMode(LeaseMode.EXCLUSIVE);
+    OpenInode open = claim.request();
+    Request.Builder request = Request.newBuilder().setFileLeaseMode(leaseFor(mode));
     return Opening.of(
         master.ask(request.setOpenInode(open).build()).getAttributes().getAttributes());
   }
@@ -349,8 +382,9 @@ final class Opener {
               attributes.getSet(),
               content,
               content.newDescriptor(mode.direct()),
-              mode,
+              mode.withProgram(mode.program() || (mode.write() && Inodes.isExecutable(attributes))),
               null);
+      programs.add(file);
       return file;
     } finally {
       if (file == null) {
@@ -369,6 +403,7 @@ final class Opener {
    */
   void leave(OpenFile file) {
     long inode = file.inode();
+    programs.remove(file);
     boolean stays =
         behind.isYoungAndSmall(file) || (!file.mode().write() && contents.hasLeaseBudget());
     try {

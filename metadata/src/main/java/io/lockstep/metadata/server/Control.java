@@ -238,6 +238,9 @@ final class Control {
     }
     quotas.onRenewed(session);
     RenewSession renewal = request.getRenewSession();
+    if (renewal.hasPrograms()) {
+      openTable.programs().onListed(session, renewal.getPrograms());
+    }
     openTable.tell(session, renewal.getOpenInodesList(), renewal.getOpenInodesComplete());
     openTable.onKept(session, renewal.getKeptInodes());
     then.accept(

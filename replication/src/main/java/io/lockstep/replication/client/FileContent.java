@@ -48,6 +48,14 @@ public interface FileContent {
   default void onOpenedToWrite() {}
 
   /**
+   * Internal. A read or write fills pages that programs may store into (P60). Until the result is
+   * run, reads need the exclusive lease.
+   */
+  default Runnable beginStorableFill() {
+    return () -> {};
+  }
+
+  /**
    * Internal. A program locks or unlocks the file.
    *
    * @param toWrite whether the lock is exclusive, and its descriptor may write
@@ -96,6 +104,14 @@ public interface FileContent {
   default long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
       throws Outcome {
     return write(offset, source, durability != Durability.RECEIVED, descriptor);
+  }
+
+  /**
+   * Internal. The same, but fails with CONFLICT, and writes nothing, unless the file ends there.
+   */
+  default long writeAtEnd(
+      long offset, ByteBuffer source, Durability durability, Descriptor descriptor) throws Outcome {
+    return write(offset, source, durability, descriptor);
   }
 
   /**

@@ -107,7 +107,7 @@ final class FileTable {
         inode,
         (i, entry) -> {
           if (entry.users == 1 && !entry.content.file().lease().isSegment()) {
-            entry.content.file().pages().kept().onAllClosed();
+            entry.content.file().pages().onAllClosed();
             quota.volume().onClosed(entry.content.file().buffer());
           }
           return new Entry(entry.content, entry.users - 1);

@@ -22,6 +22,7 @@ import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.DirectWrite;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Losses;
+import io.lockstep.replication.writes.Scope;
 import io.lockstep.replication.writes.SetTimes;
 import io.lockstep.replication.writes.SharedSyncs;
 import io.lockstep.wire.Replies;
@@ -144,6 +145,11 @@ final class InodeContent implements FileContent {
   }
 
   @Override
+  public Runnable beginStorableFill() {
+    return file.pages().storable().beginFill();
+  }
+
+  @Override
   public boolean isUnleased() {
     return file.isUnleased();
   }
@@ -213,11 +219,23 @@ final class InodeContent implements FileContent {
   @Override
   public long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
       throws Outcome {
+    return write(offset, source, durability, descriptor.begin());
+  }
+
+  @Override
+  public long writeAtEnd(
+      long offset, ByteBuffer source, Durability durability, Descriptor descriptor) throws Outcome {
+    return write(offset, source, durability, descriptor.begin().within(Scope.AT_END));
+  }
+
+  private long write(long offset, ByteBuffer source, Durability durability, Descriptor.Begun begun)
+      throws Outcome {
+    Descriptor descriptor = begun.descriptor();
     Durability sent =
         descriptor.direct() && durability == Durability.RECEIVED
             ? descriptor.expectedSync().onWrite(source.remaining())
             : durability;
-    return accept(offset, source, sent, descriptor, /* mapped= */ false);
+    return accept(offset, source, sent, begun, /* mapped= */ false);
   }
 
   @Override
@@ -225,7 +243,8 @@ final class InodeContent implements FileContent {
       throws Outcome {
     file.pages().stores().onWriteBackBegun();
     try {
-      return accept(offset, source, DirectWrite.durability(sync), descriptor, /* mapped= */ true);
+      return accept(
+          offset, source, DirectWrite.durability(sync), descriptor.begin(), /* mapped= */ true);
     } finally {
       if (file.pages().lateStores().areRefused()) {
         session.run(() -> session.tenure().onWorkLost(inode()));
@@ -235,13 +254,13 @@ final class InodeContent implements FileContent {
   }
 
   private long accept(
-      long offset, ByteBuffer source, Durability durability, Descriptor descriptor, boolean mapped)
+      long offset, ByteBuffer source, Durability durability, Descriptor.Begun begun, boolean mapped)
       throws Outcome {
+    Descriptor descriptor = begun.descriptor();
     Losses.Loss loss = file.losses().soFar();
     if (descriptor.takeLossBeforeWrite(loss.count(), offset)) {
       throw lost(loss.code());
     }
-    Descriptor.Begun begun = descriptor.begin();
     file.pages().countUse();
     file.shared().closed().onGrowing(file.buffer().inode());
     if (offset > pieces.sizeMax() - source.remaining()) {

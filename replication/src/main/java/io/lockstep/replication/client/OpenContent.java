@@ -187,7 +187,15 @@ final class OpenContent implements FileContent {
 
   @Override
   public Runnable beginPagedAppend(Range pages) {
-    Runnable end = enterWhenRoom().beginPagedAppend(pages);
+    return thenLeave(enterWhenRoom().beginPagedAppend(pages));
+  }
+
+  @Override
+  public Runnable beginStorableFill() {
+    return thenLeave(enterWhenRoom().beginStorableFill());
+  }
+
+  private Runnable thenLeave(Runnable end) {
     return () -> {
       end.run();
       leave();
@@ -261,6 +269,17 @@ final class OpenContent implements FileContent {
     InodeContent content = enterWhenRoom();
     try {
       return content.write(offset, source, durability, descriptor);
+    } finally {
+      leave();
+    }
+  }
+
+  @Override
+  public long writeAtEnd(
+      long offset, ByteBuffer source, Durability durability, Descriptor descriptor) throws Outcome {
+    InodeContent content = enterWhenRoom();
+    try {
+      return content.writeAtEnd(offset, source, durability, descriptor);
     } finally {
       leave();
     }

@@ -131,7 +131,7 @@ public final class EagerLock {
    */
   public List<LockEffect> onDone(long tx, Result result) {
     Owner owner = operations.end(tx);
-    boolean tainted = result != Result.OK && owner.tx().kind() != Kind.READ;
+    boolean tainted = result != Result.OK && !owner.tx().kind().isRead();
     if (tainted) {
       held.taint();
     }

@@ -4,6 +4,8 @@ package io.lockstep.replication.eagerlock;
 public enum Kind {
   /** Reads. A shared lease is enough. Belongs to no cycle, because it changes nothing. */
   READ(Mode.SHARED),
+  /** A read whose bytes programs may then change through a mapping (P60). */
+  FILL(Mode.EXCLUSIVE),
   /** Sends one transaction to the members, which set the dirty mark of the current cycle. */
   WRITE(Mode.EXCLUSIVE),
   /**
@@ -17,6 +19,10 @@ public enum Kind {
 
   Kind(Mode mode) {
     this.mode = mode;
+  }
+
+  boolean isRead() {
+    return this == READ || this == FILL;
   }
 
   public Mode mode() {

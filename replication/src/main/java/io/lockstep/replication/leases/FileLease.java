@@ -79,6 +79,9 @@ public final class FileLease implements LeaseChannel.Holder {
   /** The lease that those wait for. The release of an earlier one may be answered meanwhile. */
   private long awaitedRelease;
 
+  /** Carries out a recall that has overtaken its grant; null = none. */
+  private @Nullable Runnable earlyRecall;
+
   /** The last lease under which a change went on without its caller; 0 = none. */
   private long doubtedLease;
 
@@ -249,8 +252,9 @@ public final class FileLease implements LeaseChannel.Holder {
       onExpired();
     }
     maybeAskToWrite(op);
+    op.fills = op.kind == Kind.READ && pages.storable().isFilling();
     add(op);
-    event(() -> lock.onArrive(op.tx, op.kind, op.range));
+    event(() -> lock.onArrive(op.tx, op.lockKind(), op.range));
     if (op.bypassesBuffer()) {
       user.endBuffering();
     }
@@ -430,6 +434,10 @@ public final class FileLease implements LeaseChannel.Holder {
       return effects;
     });
     maybeLetBrokenGo();
+    if (earlyRecall != null && isHeldAs(lease)) {
+      session.run(earlyRecall);
+      earlyRecall = null;
+    }
   }
 
   /** Takes a lease that came with another answer. Returns false if it cannot be used here. */
@@ -500,6 +508,11 @@ public final class FileLease implements LeaseChannel.Holder {
   private void recall(long lease, boolean now) {
     busy.end(lease);
     if (!lock.knows(lease)) {
+      return;
+    }
+    if (pages.storable().mayExist() && lock.state() == State.ACQUIRING && isAsked(lease)) {
+      // The pages that the grant brings must be dropped before the release begins, too (P60).
+      earlyRecall = () -> recall(lease, now);
       return;
     }
     session.counters().add(Counters.Phase.RECALLS);
@@ -666,7 +679,9 @@ public final class FileLease implements LeaseChannel.Holder {
       endReadable();
       pages.drop(() -> {});
     }
-    pages.onDraining(held && lock.state() == State.DRAINING);
+    boolean draining = lock.state() == State.DRAINING;
+    pages.storable().onLease(held && !draining && lock.held() == Mode.EXCLUSIVE);
+    pages.onDraining(held && draining);
   }
 
   private void endReadable() {
@@ -705,6 +720,12 @@ public final class FileLease implements LeaseChannel.Holder {
     LockOp<?> op = ops.get(start.tx());
     if (!op.part && suspension.isPaused()) {
       ops.postpone(start);
+      return;
+    }
+    if (op.fills && lock.state() == State.DRAINING) {
+      // A store into its pages would come too late for this lease.
+      event(() -> lock.onDone(op.tx, Result.OK));
+      event(() -> lock.onArrive(op.tx, op.lockKind(), op.range));
       return;
     }
     if (ops.size() == 1 && op.kind != Kind.READ) {

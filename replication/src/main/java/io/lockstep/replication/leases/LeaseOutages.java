@@ -127,7 +127,7 @@ final class LeaseOutages implements KeptLease.Operations {
       for (LockEffect.Start start : ops.takeUnstarted()) {
         LockOp<?> op = ops.get(start.tx());
         owner.run(() -> lock.onDone(op.tx, Result.OK));
-        owner.run(() -> lock.onArrive(op.tx, op.kind, op.range));
+        owner.run(() -> lock.onArrive(op.tx, op.lockKind(), op.range));
       }
       return List.of();
     });

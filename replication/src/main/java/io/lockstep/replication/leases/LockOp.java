@@ -26,6 +26,9 @@ public abstract class LockOp<T> {
 
   boolean running;
 
+  /** Whether it is a read that needs the exclusive lease (P60). Set when it arrives. */
+  boolean fills;
+
   final Kind kind;
   final Range range;
   final long deadlineNs;
@@ -37,6 +40,11 @@ public abstract class LockOp<T> {
     this.kind = kind;
     this.range = range;
     this.deadlineNs = deadlineNs;
+  }
+
+  /** Its kind for the eager lock. */
+  Kind lockKind() {
+    return fills ? Kind.FILL : kind;
   }
 
   /** The operation runs now. It ends with {@link FileLease#finish}. */

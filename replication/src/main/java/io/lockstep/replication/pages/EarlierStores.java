@@ -3,6 +3,7 @@ package io.lockstep.replication.pages;
 import io.lockstep.replication.session.MountSession;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Saves the stores through mappings that the kernel still has when a file becomes immutable or
@@ -20,6 +21,7 @@ public final class EarlierStores {
   private final long inode;
   private final CacheDropper kernel;
   private final AtomicInteger writeBacks = new AtomicInteger();
+  private final AtomicLong served = new AtomicLong();
   private final AtomicInteger fetches = new AtomicInteger();
 
   /** Whether pages may have outlived the last lease. */
@@ -36,7 +38,13 @@ public final class EarlierStores {
   }
 
   public void onWriteBackEnded() {
+    served.incrementAndGet();
     writeBacks.decrementAndGet();
+  }
+
+  /** How many write-backs have ended. */
+  long served() {
+    return served.get();
   }
 
   boolean isWritingBack() {

@@ -4,6 +4,7 @@ import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -19,6 +20,10 @@ import org.slf4j.LoggerFactory;
 public final class KernelPages {
   private static final Logger LOG = LoggerFactory.getLogger(KernelPages.class);
   private static final long FIRST_NS = TimeUnit.SECONDS.toNanos(1);
+  private static final long ROUND_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(1);
+
+  /** How long a recall waits for stores through mappings. lockd ends the session after 60 s. */
+  static final long STORES_MAX_NS = TimeUnit.SECONDS.toNanos(30);
 
   private final MountSession session;
   private final CoherenceRules rules;
@@ -30,12 +35,16 @@ public final class KernelPages {
   private final Waiters waiters = new Waiters();
   private final WritesUnderWay writes = new WritesUnderWay();
   private final ReadGate gate;
+  private final StorablePages storable = new StorablePages();
 
   /** Whether the lease is held only until its last operations are done. */
   private boolean draining;
 
   /** Callbacks of {@link #dropFirst}. Not empty = such a drop is under way. */
   private final List<Runnable> afterFirst = new ArrayList<>();
+
+  /** When that drop began. */
+  private long firstBegunNs;
 
   /** How many drops by {@link #drop(Runnable)} are under way. */
   private int lastDrops;
@@ -63,6 +72,17 @@ public final class KernelPages {
   /** Internal. By any thread. */
   public ReadGate gate() {
     return gate;
+  }
+
+  /** Internal. By any thread. */
+  public StorablePages storable() {
+    return storable;
+  }
+
+  /** By any thread. The file has lost its last descriptor. */
+  public void onAllClosed() {
+    kept.onAllClosed();
+    storable.onAllClosed();
   }
 
   /** Internal. Says whether the lease is held only until its last operations are done. */
@@ -126,9 +146,12 @@ public final class KernelPages {
    * then} runs all the same, and the release drops the pages: by then the requests for which the
    * kernel waits have ended, or are spared. A repeated call waits for the drop under way. During
    * the drop of a release {@code then} runs at once.
+   *
+   * <p>Stores through mappings must arrive under this lease (P60). If there may be any, the drop is
+   * repeated until no page was read or written back during one.
    */
   public void dropFirst(Runnable then) {
-    if (lastDrops > 0) {
+    if (lastDrops > 0 && !storable.canBeFetched()) {
       then.run();
       return;
     }
@@ -136,6 +159,11 @@ public final class KernelPages {
     if (afterFirst.size() > 1) {
       return;
     }
+    firstBegunNs = session.nowNs();
+    beginRound();
+  }
+
+  private void beginRound() {
     if (kept.isWritable()) {
       gate.close(this::beginFirst);
     } else {
@@ -144,13 +172,47 @@ public final class KernelPages {
   }
 
   private void beginFirst() {
+    long served = served();
     drop(
         FIRST_NS,
-        this::endFirst,
+        () -> afterWriteBacks(() -> endRound(served)),
         () -> {
           session.counters().add(Counters.Phase.SLOW_DROPS);
-          endFirst();
+          endRound(served);
         });
+  }
+
+  private long served() {
+    return gate.served() + stores.served();
+  }
+
+  /** Older kernels take a page for clean as soon as its write-back has begun. */
+  private void afterWriteBacks(Runnable then) {
+    if (!storable.canBeFetched()) {
+      then.run();
+      return;
+    }
+    gate.prolong();
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    Runnable once =
+        () -> {
+          if (ended.complete(null)) {
+            then.run();
+          }
+        };
+    session.schedule(FIRST_NS, once);
+    caches.awaitWriteBacks(inode, _ -> session.run(once));
+  }
+
+  private void endRound(long servedBefore) {
+    boolean busy = gate.hasReads() || stores.isWritingBack();
+    boolean quiet = !busy && served() == servedBefore;
+    if (quiet || !storable.canBeFetched() || session.nowNs() - firstBegunNs >= STORES_MAX_NS) {
+      endFirst();
+    } else {
+      gate.prolong();
+      session.schedule(busy ? ROUND_PAUSE_NS : 0, this::beginRound);
+    }
   }
 
   private void endFirst() {

@@ -51,6 +51,11 @@ public final class KernelSizes {
 
     private long told = UNKNOWN;
 
+    /** The size that the kernel knows is within these bounds, if {@link #told} is known. */
+    private long low;
+
+    private long high;
+
     /** Up to here, the kernel has heard of the size, and clears nothing that it did not write. */
     private long heard;
 
@@ -130,6 +135,8 @@ public final class KernelSizes {
     try {
       File file = file(node);
       file.writes++;
+      file.low = Math.max(file.low, end);
+      file.high = Math.max(file.high, end);
       file.doubt |= file.told == UNKNOWN;
       if (!file.doubt) {
         file.heard = Math.max(file.heard, end);
@@ -162,6 +169,7 @@ public final class KernelSizes {
       file.written = true;
       // The kernel keeps its old size, and may have cleared pages.
       file.doubt |= end == FAILED;
+      file.low = end == FAILED ? 0 : file.low;
       if (formerSizeMax <= file.least) {
         file.least = Math.max(file.least, end);
       }
@@ -257,6 +265,8 @@ public final class KernelSizes {
     if (file.told != UNKNOWN && file.told != size) {
       file.changed(clock.nowNs());
     }
+    file.low = file.told == UNKNOWN && !file.written ? size : Math.min(file.low, size);
+    file.high = Math.max(file.high, size);
     file.told = size;
     file.offer(size);
     file.refused.clear();
@@ -373,6 +383,30 @@ public final class KernelSizes {
     try {
       File file = file(node);
       file.least = Math.max(file.least, size);
+      file.high = Math.max(file.high, size);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The kernel takes this size, whatever it has known. */
+  public void imposed(long node, long size) {
+    lock.lock();
+    try {
+      File file = file(node);
+      file.low = size;
+      file.high = size;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether the kernel may take this offset for the end. To be asked before the write begins. */
+  public boolean mayEndAt(long node, long offset) {
+    lock.lock();
+    try {
+      File file = file(node);
+      return offset >= file.low && (file.told == UNKNOWN || offset <= file.high);
     } finally {
       lock.unlock();
     }

@@ -6,6 +6,7 @@ import io.lockstep.replication.session.MountSession;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +35,8 @@ public final class ReadGate {
   /** The reads that have passed, and are not done. */
   private final AtomicInteger passed = new AtomicInteger();
 
+  private final AtomicLong served = new AtomicLong();
+
   /** Runs when those are done. */
   private volatile @Nullable Runnable afterPassed;
 
@@ -58,6 +61,23 @@ public final class ReadGate {
     }
   }
 
+  /** The time for which the gate may stay closed begins anew. */
+  void prolong() {
+    if (opened != null) {
+      limit.cancel();
+      limit = session.schedule(CLOSED_MAX_NS, this::open);
+    }
+  }
+
+  boolean hasReads() {
+    return passed.get() > 0;
+  }
+
+  /** How many reads are done. */
+  long served() {
+    return served.get();
+  }
+
   private void goOn(Runnable then) {
     if (then.equals(afterPassed)) {
       afterPassed = null;
@@ -79,10 +99,10 @@ public final class ReadGate {
     passed.incrementAndGet();
     CompletableFuture<Void> awaited = opened;
     if (awaited != null) {
-      leave();
+      uncount();
       Range read = new Range(offset, offset + length);
       waiters.addRead(read, read);
-      session.waits().await(awaited, CLOSED_MAX_NS);
+      session.waits().await(awaited, KernelPages.STORES_MAX_NS + 2 * CLOSED_MAX_NS);
       waiters.remove(read);
       passed.incrementAndGet();
     }
@@ -90,6 +110,11 @@ public final class ReadGate {
 
   /** The read that has passed is done. */
   public void leave() {
+    served.incrementAndGet();
+    uncount();
+  }
+
+  private void uncount() {
     Runnable then = passed.decrementAndGet() == 0 ? afterPassed : null;
     if (then != null) {
       session.run(() -> goOn(then));

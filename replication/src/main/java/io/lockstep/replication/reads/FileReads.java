@@ -150,7 +150,7 @@ public final class FileReads {
       long offset, ByteBuffer target, ReceivedBytes received, int length, long deadlineNs)
       throws Outcome {
     pages.countUse();
-    if (session.isLeaseValid()) {
+    if (session.isLeaseValid() && pages.storable().admitsRead()) {
       ByteBuffer window = target.duplicate().limit(target.position() + length);
       int count = source.buffer().tryRead(offset, window);
       if (count >= 0) {

@@ -40,38 +40,47 @@ final class HeldFlags {
   }
 
   /** An offset of -1 appends. */
-  Guard forWrite(long offset, boolean mapped) {
+  Guard forWrite(long offset, boolean mapped, boolean atEnd) {
     return new Guard(
         mapped,
+        atEnd,
         () ->
             (mapped && stores.mayArrive())
                 || flags.allowWrite(offset < 0 || offset >= layout.size()));
   }
 
   Guard forTruncation() {
-    return new Guard(false, () -> false);
+    return new Guard(false, false, () -> false);
   }
 
   Guard forAllocation(AllocateObject what) {
-    return new Guard(false, () -> flags.allowWrite(!what.getPunchHole() && !what.getZeroRange()));
+    return new Guard(
+        false, false, () -> flags.allowWrite(!what.getPunchHole() && !what.getZeroRange()));
   }
 
   /** Judges one call. As a scope, it admits what both the flags and {@link HeldLayout} do. */
   final class Guard implements Scope {
     private final boolean mapped;
+    private final boolean atEnd;
     private final int forfeits = file.lease().suspension().forfeits();
     private final long losses = file.losses().soFar().count();
     private final BooleanSupplier despiteFlags;
     private volatile boolean refused;
 
-    private Guard(boolean mapped, BooleanSupplier despiteFlags) {
+    private Guard(boolean mapped, boolean atEnd, BooleanSupplier despiteFlags) {
       this.mapped = mapped;
+      this.atEnd = atEnd;
       this.despiteFlags = despiteFlags;
     }
 
     @Override
     public boolean isMapped() {
       return mapped;
+    }
+
+    @Override
+    public boolean isAtEnd() {
+      return atEnd;
     }
 
     /**
@@ -111,7 +120,7 @@ final class HeldFlags {
 
     @Override
     public long place(long offset, long length, long size) {
-      return admits() ? layout.place(offset, length, size) : -1;
+      return admits() && (!atEnd || offset == size) ? layout.place(offset, length, size) : -1;
     }
 
     @Override

@@ -58,6 +58,7 @@ final class Holds {
     if (shared != null
         && access.compareTo(shared.access) <= 0
         && shared.isValid()
+        && (access != Access.READ || head.pages().storable().admitsRead())
         && shared.tryJoin()) {
       return shared;
     }

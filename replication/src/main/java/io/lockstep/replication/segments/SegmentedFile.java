@@ -166,7 +166,7 @@ public final class SegmentedFile {
       boolean mapped,
       Descriptor.Begun begun)
       throws Outcome {
-    HeldFlags.Guard guard = parts.flags().forWrite(offset, mapped);
+    HeldFlags.Guard guard = parts.flags().forWrite(offset, mapped, begun.scope().isAtEnd());
     try {
       if (!layout.isLogged() || fitsHead(offset, bytes.remaining())) {
         return head.write(offset, bytes.slice(), durability, begun.within(guard));

@@ -48,6 +48,7 @@ record SegmentedWrite(
 
   /** The tail gives an append its offset, so appends need not be alone. */
   private long tryOneSegment(HeldCall call) throws Outcome {
+    checkEnd();
     FileLayout layout = file.layout().get();
     long base = offset < 0 ? layout.getTail() : Layouts.piece(layout, offset).offset();
     long within = offset < 0 ? offset : offset - base;
@@ -72,6 +73,7 @@ record SegmentedWrite(
 
   private long writeAlone(HeldCall call, HeldFlags.Guard guard) throws Outcome {
     guard.check();
+    checkEnd();
     Reshape reshape = Reshape.begin(call, begun);
     long at = offset < 0 ? file.layout().size() : offset;
     if (at > file.layout().sizeMax() - bytes.remaining()) {
@@ -93,6 +95,15 @@ record SegmentedWrite(
               bytes.slice(bytes.position() + (int) (part.offset() - at), (int) part.length()));
         });
     return at;
+  }
+
+  private void checkEnd() throws Outcome {
+    if (begun.scope().isAtEnd()) {
+      if (offset != file.layout().size()) {
+        throw new Outcome(ErrorCode.CONFLICT, "the file does not end at " + offset);
+      }
+      begun.descriptor().appendsAt(offset);
+    }
   }
 
   private long put(HeldCall call, long base, long within, ByteBuffer part) throws Outcome {

@@ -43,7 +43,7 @@ public final class Descriptor {
     /** See {@link Scope#place}. Tells the descriptor where an append goes. */
     public long place(long offset, long length, long size) {
       long at = scope.place(offset, length, size);
-      if (offset < 0 && at >= 0) {
+      if ((offset < 0 || scope.isAtEnd()) && at >= 0) {
         descriptor.appendsAt(scope.base() + at);
       }
       return at;

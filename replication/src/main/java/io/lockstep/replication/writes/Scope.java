@@ -9,6 +9,15 @@ import io.lockstep.core.ErrorCode;
 public interface Scope {
   Scope ANY = new Scope() {};
 
+  /** Of a write that must fail with CONFLICT, and change nothing, unless it begins at the end. */
+  Scope AT_END =
+      new Scope() {
+        @Override
+        public boolean isAtEnd() {
+          return true;
+        }
+      };
+
   /** How a change fails that does not belong to this piece alone. Programs never see that. */
   ErrorCode ELSEWHERE = ErrorCode.CROSS_DEVICE;
 
@@ -19,6 +28,11 @@ public interface Scope {
 
   /** Whether the call writes back pages of a mapping. */
   default boolean isMapped() {
+    return false;
+  }
+
+  /** See {@link #AT_END}. */
+  default boolean isAtEnd() {
     return false;
   }
 

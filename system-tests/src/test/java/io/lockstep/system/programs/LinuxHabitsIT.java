@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
 
 /** Tests what Linux's programs assume of a filesystem, although POSIX does not say it. */
 @Timeout(Await.TEST_SECONDS)
@@ -100,6 +101,39 @@ class LinuxHabitsIT extends ClusterCase {
 
   private static long usedBytes() throws Exception {
     return cluster.ask("volume", "list", "--output", "json").json().findValue("bytes").asLong();
+  }
+
+  @Test
+  void twoMountsThatStoreIntoTheSamePagesLoseNothing() throws Exception {
+    assertThat(play("storing", 64, false)).isEmpty();
+  }
+
+  @Test
+  void sqliteInWalModeKeepsTheCommitsOfTwoMounts() throws Exception {
+    assertThat(play("committing", 20, false)).isEmpty();
+  }
+
+  @Test
+  void readersOfSqliteDoNotTakeTurns() throws Exception {
+    long before = recalls();
+    assertThat(play("querying", 50, false)).isEmpty();
+
+    assertThat(recalls() - before).as("recalls for 200 queries").isLessThan(50);
+  }
+
+  private static long recalls() throws Exception {
+    JsonNode mounts = cluster.ask("lock", "dump", "--output=json").json().path("mounts");
+    return mounts.findValues("recalls").stream().mapToLong(JsonNode::asLong).sum();
+  }
+
+  @Test
+  void rwfAppendAppendsBehindTheLinesOfAnotherMount() throws Exception {
+    assertThat(play("appending", 300, false)).isEmpty();
+  }
+
+  @Test
+  void aRunningProgramIsBusyOnOtherMountsAlsoAfterAHandover() throws Exception {
+    assertThat(play("running", "", true)).isEmpty();
   }
 
   @Test

@@ -17,6 +17,7 @@ import io.lockstep.wire.message.CloseSession;
 import io.lockstep.wire.message.LostFile;
 import io.lockstep.wire.message.MountWait;
 import io.lockstep.wire.message.OpenSession;
+import io.lockstep.wire.message.ProgramUses;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.RenewSession;
 import io.lockstep.wire.message.RenewSessionReply;
@@ -88,6 +89,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private volatile Supplier<List<LostFile>> lostFiles = List::of;
   private volatile FileCounts fileCounts = new FileCounts();
   private volatile IntSupplier keptInodes = () -> 0;
+  private volatile Supplier<Optional<ProgramUses>> programs = Optional::empty;
   private volatile BiPredicate<CompletableFuture<?>, Long> waits = MasterClient::await;
   private volatile @Nullable Succession succession;
   private volatile SessionRenewal renewal;
@@ -188,6 +190,11 @@ public final class MasterClient implements Peer, AutoCloseable {
     keptInodes = count;
   }
 
+  /** Sets who lists the programs that the mount runs or writes (P60). */
+  public void setPrograms(Supplier<ProgramUses> list) {
+    programs = () -> Optional.of(list.get());
+  }
+
   /** Sets how a caller waits for an answer, for so many nanoseconds; false = none came. */
   public void setWaits(BiPredicate<CompletableFuture<?>, Long> await) {
     waits = await;
@@ -195,6 +202,7 @@ public final class MasterClient implements Peer, AutoCloseable {
 
   private void describe(RenewSession.Builder renewal) {
     renewal.setKeptInodes(keptInodes.getAsInt()).setPatient(succession != null);
+    programs.get().ifPresent(renewal::setPrograms);
     activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
     waiting.get().ifPresent(calls -> renewal.getActivityBuilder().setWaiting(calls));
     lostFiles.get().forEach(file -> renewal.getActivityBuilder().addLostFiles(file));

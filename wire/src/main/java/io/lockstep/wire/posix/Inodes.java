@@ -30,6 +30,11 @@ public final class Inodes {
 
   private Inodes() {}
 
+  /** Whether some user may run this file. */
+  public static boolean isExecutable(Attributes file) {
+    return file.getType() == FileType.REGULAR && (file.getMode() & 0111) != 0;
+  }
+
   /** A new inode of root, without permissions. A directory has the size of one block. */
   public static Attributes.Builder empty(long inode, long volume, FileType type, Timestamp now) {
     return Attributes.newBuilder()

@@ -35,6 +35,7 @@ import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetConfigsReply;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
+import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -489,10 +490,28 @@ public final class Queries {
         return Replies.failure(ErrorCode.STALE_HANDLE, "inode " + inode + " is gone");
       }
       // The kernel sends no read for an empty file, so only the open can fail (P31).
-      return file != null && MissingSets.lacksSize(state, file)
-          ? Replies.failure(ErrorCode.IO_ERROR, "the first piece of inode " + inode + " is away")
-          : Replies.OK;
+      if (file != null && MissingSets.lacksSize(state, file)) {
+        return Replies.failure(
+            ErrorCode.IO_ERROR, "the first piece of inode " + inode + " is away");
+      }
+      return file == null ? Replies.OK : checkProgram(open, file);
     }
+  }
+
+  /** No session writes a file that another one runs (P60). */
+  private Reply checkProgram(Request open, Attributes file) {
+    boolean runs = open.getOpenInode().getRuns();
+    if (!runs && open.getFileLeaseMode() != LeaseMode.EXCLUSIVE) {
+      return Replies.OK;
+    }
+    boolean executable = Inodes.isExecutable(file);
+    if (executable && !openTable.isComplete()) {
+      return Replies.failure(ErrorCode.BUSY, "some mounts have yet to say what they run");
+    }
+    long number = executable ? open.getOpenInode().getNumber() : 0;
+    return openTable.programs().tryOpen(open.getSession(), file.getInode(), runs, number)
+        ? Replies.OK
+        : Replies.failure(ErrorCode.TEXT_BUSY, "another mount runs or writes this program");
   }
 
   private static Reply setConfigs(Catalogue catalogue, Request request) {

@@ -76,6 +76,7 @@ public final class OpenTable {
   /** The room that only files get which are open already. */
   private final long reserve;
 
+  private final ProgramTable programs = new ProgramTable();
   private final ReentrantLock lock = new ReentrantLock();
 
   @GuardedBy("lock")
@@ -112,8 +113,15 @@ public final class OpenTable {
     this.reserve = capacity / 128;
   }
 
+  /** It has the same sessions as this table. */
+  public ProgramTable programs() {
+    return programs;
+  }
+
   /** Called when this master begins to lead. These sessions have not reported yet. */
   public void begin(Collection<Party> open) {
+    programs.clear();
+    open.forEach(party -> programs.add(party, 0));
     lock.lock();
     try {
       sessions.clear();
@@ -130,6 +138,7 @@ public final class OpenTable {
 
   /** Adds a new session, which has nothing open. */
   public void add(Party party) {
+    programs.add(party, 0);
     lock.lock();
     try {
       sessions.computeIfAbsent(party.session(), key -> new Session(party)).complete = true;
@@ -145,6 +154,7 @@ public final class OpenTable {
    * @param replaced 0 = that session has ended before, and nothing is kept for it
    */
   public void inherit(Party party, long replaced) {
+    programs.add(party, replaced);
     lock.lock();
     try {
       Session next = new Session(party);
@@ -332,6 +342,7 @@ public final class OpenTable {
 
   /** Keeps the files of an expired session, which may be unknown here, until {@link #remove}. */
   public void keepForHeir(Party party) {
+    programs.remove(party.session());
     lock.lock();
     try {
       Session session = sessions.remove(party.session());
@@ -367,6 +378,7 @@ public final class OpenTable {
 
   /** Removes a session that has ended. */
   public void remove(long id) {
+    programs.remove(id);
     lock.lock();
     try {
       Session estate = estates.remove(id);
