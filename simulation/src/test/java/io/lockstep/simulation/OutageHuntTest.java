@@ -33,6 +33,26 @@ class OutageHuntTest {
   }
 
   @Test
+  @Tag("soak")
+  void droppingAClosedFileIsFound() {
+    Seeds.of(Workload.OUTAGES)
+        .atMost(SEEDS_MAX)
+        .showing("neither under its name nor in lost")
+        .assertFind(Patch.of("io.lockstep.fs.vfs.WriteBehind", "queue.copies().keep(copy);", ""));
+  }
+
+  @Test
+  @Tag("soak")
+  void losingNamesToAnUnrelatedChangeIsFound() {
+    assertFound(
+        Patch.of(
+            "io.lockstep.metadata.catalogue.DelegationOperations",
+            "SkippedChanges.coversWriters(state)",
+            "false"),
+        1);
+  }
+
+  @Test
   void leavingNoEstateIsFound() {
     assertFound(
         Patch.of(

@@ -7,6 +7,7 @@ import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Walk;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
@@ -85,6 +86,25 @@ public final class Backlog {
         throw new Outcome(ErrorCode.IO_ERROR, "an earlier change was skipped");
       }
     }
+  }
+
+  /**
+   * The way to a directory, from its nearest ancestor that these batches do not make. Immutable.
+   *
+   * @param names empty if {@code from} is the directory itself
+   */
+  public record Way(long from, List<ByteString> names) {}
+
+  public Way wayTo(long directory) {
+    List<ByteString> names = new ArrayList<>();
+    long from = directory;
+    for (Batch batch : batches.reversed()) {
+      for (Batch.Name name; (name = batch.newDirectories.get(from)) != null; ) {
+        names.add(name.name());
+        from = name.directory();
+      }
+    }
+    return new Way(from, names.reversed());
   }
 
   private boolean changes(long inode) {

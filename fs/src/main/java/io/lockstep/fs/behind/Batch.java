@@ -3,9 +3,11 @@ package io.lockstep.fs.behind;
 import com.google.protobuf.ByteString;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
+import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -47,6 +49,9 @@ final class Batch {
   /** The names that it makes or removes. */
   final Set<Name> names = ConcurrentHashMap.newKeySet();
 
+  /** The name of each directory that it makes, by its inode. */
+  final Map<Long, Name> newDirectories = new ConcurrentHashMap<>();
+
   /** One for each new file. Completed when the file has its lease, or has lost its bytes. */
   final List<CompletableFuture<Void>> leases = new ArrayList<>();
 
@@ -64,7 +69,11 @@ final class Batch {
     sizeBytes += change.getSerializedSize();
     if (change.hasCreateInode()) {
       inodes.add(change.getInode());
-      names.add(new Name(change.getCreateInode().getParent(), change.getCreateInode().getName()));
+      Name name = new Name(change.getCreateInode().getParent(), change.getCreateInode().getName());
+      names.add(name);
+      if (change.getCreateInode().getType() == FileType.DIRECTORY) {
+        newDirectories.put(change.getInode(), name);
+      }
     } else if (change.hasRemoveEntry()) {
       names.add(new Name(change.getRemoveEntry().getParent(), change.getRemoveEntry().getName()));
     } else if (change.hasSetAttributes()) {
@@ -83,23 +92,26 @@ final class Batch {
   void onSkipped(ApplyChangesReply reply, UnreportedLosses losses) {
     skipped = reply.getSkippedList().stream().map(changes::get).toList();
     reply.getNotReplacedList().forEach(losses::add);
-    Set<Long> parents = new TreeSet<>();
+    Set<Long> affected = new TreeSet<>();
     for (ApplyChanges.Change change : skipped) {
       if (change.hasRemoveEntry()) {
-        parents.add(change.getRemoveEntry().getParent());
+        affected.add(change.getRemoveEntry().getParent());
         losses.addSkippedRemoval(change.getRemoveEntry().getParent());
       } else if (change.hasCreateInode()) {
-        parents.add(change.getCreateInode().getParent());
+        affected.add(change.getCreateInode().getParent());
         losses.add(change.getCreateInode().getParent());
+      } else {
+        affected.add(change.getSetAttributes().getInode());
+        losses.add(change.getSetAttributes().getInode());
       }
     }
     LOG.warn(
-        "{} removals are skipped, because another mount has seen names "
-            + "that this one removed while it was away, and {} new entries that needed "
-            + "those names are lost; check the directories with the inodes {}",
+        "{} removals, {} new entries and {} changes of attributes are skipped, because another "
+            + "mount has used their names while this one was away; check the inodes {}",
         skipped.stream().filter(ApplyChanges.Change::hasRemoveEntry).count(),
         skipped.stream().filter(ApplyChanges.Change::hasCreateInode).count(),
-        parents);
+        skipped.stream().filter(ApplyChanges.Change::hasSetAttributes).count(),
+        affected);
   }
 
   boolean hasDroppedCreation() {

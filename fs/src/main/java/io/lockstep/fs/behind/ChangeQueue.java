@@ -79,6 +79,7 @@ public final class ChangeQueue {
   private final Agent agent;
   private final BehindRules rules;
   private final ClosedFiles closed = new ClosedFiles();
+  private final ClosedCopies copies = new ClosedCopies();
   private final UnreportedLosses losses;
   private final ReentrantLock lock = new ReentrantLock();
   private volatile Listener listener;
@@ -141,6 +142,10 @@ public final class ChangeQueue {
 
   public ClosedFiles closedFiles() {
     return closed;
+  }
+
+  public ClosedCopies copies() {
+    return copies;
   }
 
   public UnreportedLosses losses() {
@@ -634,7 +639,7 @@ public final class ChangeQueue {
     } finally {
       lock.unlock();
     }
-    return changes.isDone() && closed.allSent().isDone();
+    return changes.isDone() && allStored().isDone();
   }
 
   /** Whether unmounting now leaves an unreported loss, unsent changes, or unsent closed files. */
@@ -644,6 +649,11 @@ public final class ChangeQueue {
 
   /** Internal. Whether changes, or the bytes of closed files, are unsent. Hurries them. */
   public boolean hasUnsent() {
-    return !beforeRequest(false).isDone() || !closed.allSent().isDone();
+    return !beforeRequest(false).isDone() || !allStored().isDone();
+  }
+
+  /** Completed when all files that were closed so far are received, rescued or lost for good. */
+  public CompletableFuture<Void> allStored() {
+    return closed.allSent().thenCompose(_ -> copies.allRescued());
   }
 }

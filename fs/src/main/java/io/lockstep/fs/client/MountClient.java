@@ -173,6 +173,9 @@ public final class MountClient {
   private void buildVfs(VfsOptions options) {
     Contents contents = rules.contents(Contents.over(files));
     vfs = new Vfs(session, contents, locks, options, session.threads, names);
+    if (queue != null) {
+      queue.copies().rescueWith(copy -> vfs.rescue(copy, opened.getRoot()));
+    }
     lostFiles = new LostFiles(session, files, options.root());
   }
 

@@ -395,7 +395,7 @@ public final class OpenInodes {
     }
   }
 
-  boolean isClosed() {
+  public boolean isClosed() {
     lock.lock();
     try {
       return closed && dueInodes.isEmpty();

@@ -203,6 +203,9 @@ final class NameChanges {
         Attributes removed = reply.getRemoveEntry().getAttributes();
         cache.onRemoved(pending, asked.getParent(), asked.getName(), removed, grant);
         onUnlinked.accept(removed.getInode());
+        if (names.queue() != null) {
+          names.queue().copies().onUnlinked(removed.getInode());
+        }
       }
       case RENAME_ENTRY -> {
         cache.onRenamed(pending, request.getRenameEntry(), reply.getRenameEntry(), grant);

@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.CreateInode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,8 +21,8 @@ public record OpenFile(
     Descriptor descriptor,
     OpenMode mode,
     @Nullable Creation creation) {
-  /** Where and when a file was created. */
-  public record Creation(Attributes attributes, long directory, long atNs) {}
+  /** How and when a file was created. */
+  public record Creation(Attributes attributes, CreateInode asked, long atNs) {}
 
   OpenFile createdAs(Creation created) {
     return new OpenFile(inode, set, content, descriptor, mode, created);

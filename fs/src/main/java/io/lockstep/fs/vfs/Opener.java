@@ -143,6 +143,14 @@ final class Opener {
     return opened;
   }
 
+  /**
+   * Creates a temporary file for the mount itself, which takes no report of a loss from programs.
+   */
+  OpenFile createOwn(CreateInode temporary) throws Outcome {
+    contents.awaitRoom();
+    return tryCreate(temporary, OpenMode.READ_WRITE, _ -> false).file();
+  }
+
   /** Null if the master has to be asked. */
   private @Nullable Opened tryCreateBehind(CreateInode create, OpenMode mode) throws Outcome {
     long reports = openInodes.reports();
@@ -154,8 +162,7 @@ final class Opener {
         openInodes.enterCreated(made.getInode(), reports)
             ? openContent(Opening.of(made), mode)
             : enter(made.getInode(), mode);
-    OpenFile.Creation creation =
-        new OpenFile.Creation(made, create.getParent(), master.clock().nowNs());
+    OpenFile.Creation creation = new OpenFile.Creation(made, create, master.clock().nowNs());
     return new Opened(made, file.createdAs(creation));
   }
 

@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.Backlog;
+import io.lockstep.fs.behind.ClosedCopies;
 import io.lockstep.fs.calls.LastKnown;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.calls.Shortcuts;
@@ -65,6 +66,7 @@ public final class Vfs implements AutoCloseable {
   private final NameChanges changes;
   private final WriteBehind behind;
   private final Renames renames;
+  private final LostAndFound lostAndFound;
   private final MountSync rootSync;
 
   /** Reports losses on its own, because sync(2) comes this way, too, and ignores errors. */
@@ -115,6 +117,7 @@ public final class Vfs implements AutoCloseable {
     this.filesystemSync = new MountSync(behind, contents, options.root());
     Opener opener = new Opener(this.master, contents, lookups, names, changes, behind, openInodes);
     this.files = new Files(this.master, contents, names, behind, opener, openInodes, options);
+    this.lostAndFound = new LostAndFound(this.master, lookups, changes, opener, openInodes);
     this.held = new HeldInodes(this.master, openInodes);
     this.directories = new Directories(lookups, options);
     this.xattrs =
@@ -131,6 +134,11 @@ public final class Vfs implements AutoCloseable {
 
   public VfsOptions options() {
     return options;
+  }
+
+  /** Internal. Stores a closed file that has lost its name or bytes (P58). Returns at once. */
+  public CompletableFuture<Void> rescue(ClosedCopies.Copy copy, long volumeRoot) {
+    return lostAndFound.begin(copy, volumeRoot);
   }
 
   /** Internal. */

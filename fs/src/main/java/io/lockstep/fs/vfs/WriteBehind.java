@@ -2,13 +2,16 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.ChangeQueue;
+import io.lockstep.fs.behind.ClosedCopies;
 import io.lockstep.fs.behind.UnreportedLosses;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.NameCache;
 import io.lockstep.fs.names.PendingMutation;
+import io.lockstep.replication.client.FileContent.Flushed;
 import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.replication.losses.LossRecord;
 import io.lockstep.replication.writes.NewFile;
@@ -288,6 +291,9 @@ final class WriteBehind {
     boolean known =
         before != null && update.check().isOk() && names.cache().covering(inode) == directory;
     ApplyChanges.Change.Builder change = change().setSetAttributes(asked);
+    if (known && master.level() >= FeatureLevel.SEVENTH) {
+      change.setFormer(Inodes.modeAndOwner(before));
+    }
     if (after.getType() == FileType.REGULAR) {
       // The master takes a later ctime for that of a later write.
       change.setWallTimeNs(
@@ -424,23 +430,33 @@ final class WriteBehind {
   }
 
   /**
-   * Begins to send the bytes of a small new file that is being closed. False if the caller waits.
+   * Begins to send the bytes of a small new file that is being closed. False if the caller waits. A
+   * patient mount keeps a copy until they have arrived (P58).
    */
   boolean tryCloseEarly(OpenFile file) throws Outcome {
-    if (!isYoungAndSmall(file) || !names.isValid()) {
+    // Such a file has no bytes to wait for, but may still lose its name.
+    boolean empty =
+        file.creation() != null && file.content().isUnleased() && file.content().knownSize() == 0;
+    if (!empty && (!isYoungAndSmall(file) || !names.isValid())) {
+      return false;
+    }
+    boolean rescues =
+        master.threads().waits().isPatient() && master.level() >= FeatureLevel.SEVENTH;
+    ClosedCopies.Copy copy = rescues ? copyOf(file) : null;
+    if (rescues && copy == null) {
       return false;
     }
     CompletableFuture<Void> sent = new CompletableFuture<>();
-    if (!names
-        .shortcuts()
-        .tryHold(() -> queue.closedFiles().tryAdd(sent, master.clock().nowNs()))) {
+    BooleanSupplier add = () -> queue.closedFiles().tryAdd(sent, master.clock().nowNs());
+    if (!empty && !names.shortcuts().tryHold(add)) {
       return false;
     }
     try {
-      CompletableFuture<?> _ =
-          file.content()
-              .beginFlush(file.descriptor())
-              .thenAccept(received -> onSent(file.creation(), received, sent));
+      CompletableFuture<Flushed> flushed = file.content().beginFlush(file.descriptor());
+      if (copy != null) {
+        queue.copies().keep(copy);
+      }
+      CompletableFuture<?> _ = flushed.thenAccept(how -> onSent(file.creation(), copy, how, sent));
       return true;
     } catch (Outcome e) {
       sent.complete(null);
@@ -448,14 +464,38 @@ final class WriteBehind {
     }
   }
 
-  private void onSent(OpenFile.Creation creation, boolean received, CompletableFuture<Void> sent) {
-    if (!received) {
-      long inode = creation.attributes().getInode();
-      LOG.warn("the bytes of inode {} are lost after it was closed", inode);
-      queue.losses().add(inode);
-      queue.losses().add(creation.directory());
+  /** Null if a part of the file has left the buffer, or is a hole. */
+  private ClosedCopies.@Nullable Copy copyOf(OpenFile file) {
+    ByteString bytes = file.content().copyBuffered();
+    if (bytes == null) {
+      return null;
     }
-    sent.complete(null);
+    Attributes known = inodes.cached(file.inode());
+    return new ClosedCopies.Copy(
+        file.creation().asked(),
+        known == null ? file.content().withHeldValues(file.creation().attributes()) : known,
+        bytes,
+        queue.backlog());
+  }
+
+  private void onSent(
+      OpenFile.Creation creation,
+      ClosedCopies.@Nullable Copy copy,
+      Flushed how,
+      CompletableFuture<Void> sent) {
+    if (how == Flushed.LOST) {
+      long inode = creation.attributes().getInode();
+      LOG.warn("inode {} has lost its name or bytes after it was closed", inode);
+      queue.losses().add(inode);
+      queue.losses().add(creation.asked().getParent());
+    }
+    if (copy == null) {
+      sent.complete(null);
+    } else {
+      // While it waits for its rescue, the copy counts against the limits of closed files.
+      CompletableFuture<?> _ =
+          queue.copies().end(copy, how != Flushed.RECEIVED).thenRun(() -> sent.complete(null));
+    }
   }
 
   /** Waits until the master has all changes, and the members the bytes of all closed files. */
@@ -463,7 +503,7 @@ final class WriteBehind {
     if (queue != null) {
       master.awaitChanges(true);
       OperationLog.phase("content");
-      if (!master.threads().waits().awaitCluster(queue.closedFiles().allSent(), master.leftNs())) {
+      if (!master.threads().waits().awaitCluster(queue.allStored(), master.leftNs())) {
         throw new Outcome(ErrorCode.TIMED_OUT, "the bytes of closed files are not sent yet");
       }
     }
@@ -473,7 +513,7 @@ final class WriteBehind {
   void awaitAllBriefly() {
     if (queue != null) {
       CompletableFuture<Void> all =
-          CompletableFuture.allOf(queue.beforeRequest(false), queue.closedFiles().allSent());
+          CompletableFuture.allOf(queue.beforeRequest(false), queue.allStored());
       if (!master.threads().waits().await(all, END_NS)) {
         LOG.warn("gave up writing back the last changes: the time is over");
       }

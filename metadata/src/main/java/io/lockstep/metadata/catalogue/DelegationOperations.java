@@ -1,5 +1,6 @@
 package io.lockstep.metadata.catalogue;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
@@ -21,6 +22,7 @@ import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.RenameEntry;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
@@ -65,19 +67,47 @@ final class DelegationOperations {
     return found;
   }
 
-  /** A change that has passed the delegations of estates ends them. Reading is no change (P32). */
+  /**
+   * A change has passed the delegations of estates. No late change may remove the entries that it
+   * has made (P32). Below feature level 7, it ends those delegations, unless it has only read.
+   */
   void onPassed(KvTransaction state, List<Delegation> passed, Request change, Reply reply) {
+    if (passed.isEmpty()) {
+      return;
+    }
+    if (SkippedChanges.coversWriters(state)) {
+      noteEntries(state, change);
+      return;
+    }
     boolean found = change.hasCreateInode() && !reply.getCreateInode().getCreated();
     if (Replies.isOk(reply) && !found && !change.hasMarkRead()) {
       for (Delegation each : passed) {
         Delegations.giveBack(state, each.getSession(), each.getDirectory(), each.getId());
       }
-    } else if (found && !passed.isEmpty() && SeenNames.coversReaders(state)) {
-      long parent = change.getCreateInode().getParent();
-      Attributes seen = namespace.entry(state, parent, change.getCreateInode().getName());
-      if (seen != null) {
-        SeenNames.note(state, parent, seen.getInode());
+    } else if (found && SeenNames.coversReaders(state)) {
+      noteEntries(state, change);
+    }
+  }
+
+  private void noteEntries(KvTransaction state, Request change) {
+    switch (change.getBodyCase()) {
+      case CREATE_INODE ->
+          note(state, change.getCreateInode().getParent(), change.getCreateInode().getName());
+      case LINK_INODE ->
+          note(state, change.getLinkInode().getNewParent(), change.getLinkInode().getNewName());
+      case RENAME_ENTRY -> {
+        RenameEntry rename = change.getRenameEntry();
+        note(state, rename.getParent(), rename.getName());
+        note(state, rename.getNewParent(), rename.getNewName());
       }
+      default -> {}
+    }
+  }
+
+  private void note(KvTransaction state, long directory, ByteString name) {
+    Attributes entry = namespace.entry(state, directory, name);
+    if (entry != null) {
+      SeenNames.note(state, directory, entry.getInode());
     }
   }
 
@@ -130,7 +160,7 @@ final class DelegationOperations {
     return free;
   }
 
-  /** Executes the changes in order, up to the first that is refused. */
+  /** Executes the changes in order, up to the first that is refused and not skipped. */
   Reply apply(KvTransaction state, LogOperation operation) {
     List<ApplyChanges.Change> changes = operation.getMutation().getApplyChanges().getChangesList();
     if (changes.size() > CHANGES_MAX) {
@@ -153,7 +183,7 @@ final class DelegationOperations {
           late && change.hasRemoveEntry()
               ? removeLate(state, operation, change)
               : apply(state, operation, change);
-      if (!code.isOk()) {
+      if (!code.isOk() && (skipped == null || !skipped.trySkipRefused(index, change))) {
         return Replies.failure(
             ErrorCode.BAD_REQUEST,
             "change "

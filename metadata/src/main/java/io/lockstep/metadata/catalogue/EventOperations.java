@@ -1,8 +1,10 @@
 package io.lockstep.metadata.catalogue;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Phrases;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.EndSession;
 import io.lockstep.wire.message.EventNote;
@@ -10,6 +12,7 @@ import io.lockstep.wire.message.EventRow;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.RecordEvents;
 import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.TopicRecord;
 import io.lockstep.wire.message.VolumeRecord;
@@ -116,15 +119,36 @@ public final class EventOperations {
         || catalogue.level() < FeatureLevel.THIRD) {
       return;
     }
-    VolumeRecord volume = catalogue.volume(session.getVolume());
     String text =
         "the session of %s:%s has ended: %s"
             .formatted(session.getHost(), session.getMountPoint(), end.getReason());
     add(
         state,
-        EventTable.warning("session-ended", volume == null ? "" : volume.getName(), text),
+        EventTable.warning("session-ended", volumeName(catalogue, session), text),
         "sessions",
         nowNs / MILLISECOND_NS);
+  }
+
+  /** A mount has linked a file into {@code lost+found} (P58). */
+  static void onRescued(KvTransaction state, Namespace namespace, LogOperation link) {
+    Catalogue catalogue = new Catalogue(state);
+    SessionRecord session = catalogue.session(link.getSession());
+    Request.Builder find = Request.newBuilder();
+    find.getFindPathsBuilder().addInodes(link.getMutation().getLinkInode().getInode());
+    ByteString path = namespace.query(state, find.build()).getFindPaths().getRows(0).getPath();
+    String text =
+        "%s:%s could not store a closed file under its name, and has saved it as %s"
+            .formatted(session.getHost(), session.getMountPoint(), path.toStringUtf8());
+    add(
+        state,
+        EventTable.warning("file-rescued", volumeName(catalogue, session), text),
+        "rescues",
+        link.getWallTimeNs() / MILLISECOND_NS);
+  }
+
+  private static String volumeName(Catalogue catalogue, SessionRecord session) {
+    VolumeRecord volume = catalogue.volume(session.getVolume());
+    return volume == null ? "" : volume.getName();
   }
 
   /**

@@ -256,6 +256,9 @@ public final class MasterState {
             request,
             new Stamp(operation.getWallTimeNs(), operation.getSet()));
     delegations.onPassed(state, met, request, reply);
+    if (request.getLinkInode().getRescue() && Replies.isOk(reply)) {
+      EventOperations.onRescued(state, namespace, operation);
+    }
     return StampTable.tryNote(state, request.getRefreshInodes().getTalliesList())
         ? reply
         : reply.toBuilder().setLateTally(true).build();
@@ -263,7 +266,7 @@ public final class MasterState {
 
   /** A name that exists is opened, or refused with EEXIST, as without a quota. */
   private boolean exceedsQuota(KvReader state, long volume, CreateInode create) {
-    if (Quota.of(state, namespace, volume).filesLeft() > 0) {
+    if (create.getRescue() || Quota.of(state, namespace, volume).filesLeft() > 0) {
       return false;
     }
     Walk name = Walk.newBuilder().setInode(create.getParent()).addNames(create.getName()).build();

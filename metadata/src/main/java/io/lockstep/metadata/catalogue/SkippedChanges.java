@@ -1,7 +1,10 @@
 package io.lockstep.metadata.catalogue;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
@@ -10,6 +13,7 @@ import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.Delegation;
 import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.SessionRecord;
+import io.lockstep.wire.posix.Inodes;
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +24,9 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>the removal of a name that another mount has seen, and of the directories above it;
  *   <li>a creation that needs such a name, and each change of or in that dropped inode;
- *   <li>each removal after a dropped creation, which may have been the copy of the removed file.
+ *   <li>each removal after a dropped creation, which may have been the copy of the removed file;
+ *   <li>from level 7 on, a change of attributes after another mount has set mode or owner, and
+ *       whatever the changes of other mounts have made impossible.
  * </ul>
  *
  * Confined to the execution of one batch.
@@ -44,18 +50,41 @@ final class SkippedChanges {
     this.reply = reply;
   }
 
+  /** Whether late changes go on in a directory that another mount has changed. */
+  static boolean coversWriters(KvReader state) {
+    return StoredLevel.of(state) >= FeatureLevel.SEVENTH;
+  }
+
   boolean trySkip(int index, ApplyChanges.Change change) {
     boolean skips =
         switch (change.getBodyCase()) {
           case REMOVE_ENTRY -> tryKeep(change.getRemoveEntry());
           case CREATE_INODE -> tryDrop(change.getCreateInode(), change.getInode());
-          case SET_ATTRIBUTES -> dropped.contains(change.getSetAttributes().getInode());
+          case SET_ATTRIBUTES ->
+              dropped.contains(change.getSetAttributes().getInode()) || isOvertaken(change);
           case GIVE_BACK, CAUGHT_UP, BODY_NOT_SET -> false;
         };
     if (skips) {
       reply.addSkipped(index);
     }
     return skips;
+  }
+
+  /** The namespace has refused this change, perhaps because its directory is gone. */
+  boolean trySkipRefused(int index, ApplyChanges.Change change) {
+    boolean skips =
+        coversWriters(state) && (!change.hasCreateInode() || tryDropNumber(change.getInode()));
+    if (skips) {
+      reply.addSkipped(index);
+    }
+    return skips;
+  }
+
+  private boolean isOvertaken(ApplyChanges.Change change) {
+    Attributes now = namespace.attributes(state, change.getSetAttributes().getInode());
+    return now != null
+        && change.hasFormer()
+        && !change.getFormer().equals(Inodes.modeAndOwner(now));
   }
 
   private boolean tryKeep(RemoveEntry removal) {
@@ -77,12 +106,17 @@ final class SkippedChanges {
 
   private boolean tryDrop(CreateInode create, long inode) {
     Attributes entry = heldEntry(create.getParent(), create.getName());
-    Delegations.Account account = Delegations.account(state, session);
-    if (!account.hasReserved(inode) || (entry == null && !dropped.contains(create.getParent()))) {
-      return false;
-    }
-    if (entry != null) {
+    boolean drops = (entry != null || dropped.contains(create.getParent())) && tryDropNumber(inode);
+    if (drops && entry != null) {
       reply.addNotReplaced(entry.getInode());
+    }
+    return drops;
+  }
+
+  private boolean tryDropNumber(long inode) {
+    Delegations.Account account = Delegations.account(state, session);
+    if (!account.hasReserved(inode)) {
+      return false;
     }
     // An heir gets no new numbers, which bounds the list.
     Delegations.put(state, session, account.withInodes(inode + 1, account.endInode()));

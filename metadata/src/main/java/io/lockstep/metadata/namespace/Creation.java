@@ -147,10 +147,13 @@ final class Creation {
     return noSet ? ErrorCode.NO_SPACE : ErrorCode.OK;
   }
 
-  /** A change that brings its inode number was written behind, and is never refused (P18). */
+  /**
+   * A change that brings its inode number was written behind, and is never refused (P18). Neither
+   * is a rescue (P58).
+   */
   private ErrorCode checkAccounts(CreateInode asked, Inode parent, Stamp stamp) {
     Ledger ledger = change.ledger(parent.volume());
-    if (stamp.inode() != 0 || !ledger.isKept()) {
+    if (stamp.inode() != 0 || asked.getRescue() || !ledger.isKept()) {
       return ErrorCode.OK;
     }
     AccountIds ids =

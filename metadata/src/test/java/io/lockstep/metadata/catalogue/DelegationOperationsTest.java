@@ -204,7 +204,7 @@ class DelegationOperationsTest {
 
   @Test
   void goingOnAfterARefusalIsCaught() {
-    Patch.of(DelegationOperations.class, "change); if (!code.isOk())", "change); if (false)")
+    Patch.of(DelegationOperations.class, "change); if (!code.isOk() &&", "change); if (false &&")
         .run(() -> new DelegationOperationsTest().leaveAGapInABatch());
   }
 

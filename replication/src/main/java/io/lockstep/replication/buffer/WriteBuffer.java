@@ -1,6 +1,8 @@
 package io.lockstep.replication.buffer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.wire.Convert;
@@ -12,6 +14,7 @@ import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Holds what only this mount knows of a file: bytes that the members have not received, and size
@@ -522,6 +525,20 @@ public final class WriteBuffer {
       Gaps gaps = new Gaps(offset, Math.min(size, offset + target.length));
       extents.overlay(offset, target, gaps);
       return gaps;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Internal. A copy of the file; null if it is larger than this, or a byte is not buffered. */
+  public @Nullable ByteString copyWhole(int bytesMax) {
+    lock.lock();
+    try {
+      if (size > bytesMax) {
+        return null;
+      }
+      byte[] bytes = new byte[(int) size];
+      return overlay(0, bytes).missing().isEmpty() ? UnsafeByteOperations.unsafeWrap(bytes) : null;
     } finally {
       lock.unlock();
     }

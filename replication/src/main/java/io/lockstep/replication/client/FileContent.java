@@ -1,5 +1,6 @@
 package io.lockstep.replication.client;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.replication.reads.ReceivedBytes;
@@ -10,6 +11,7 @@ import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The bytes, size and times of one regular file as this mount sees them. Any thread may call the
@@ -205,13 +207,24 @@ public interface FileContent {
     return false;
   }
 
-  /**
-   * As {@link #flush}, but need not wait. The result says later whether the members have received
-   * the bytes; false = they are lost.
-   */
-  default CompletableFuture<Boolean> beginFlush(Descriptor descriptor) throws Outcome {
+  /** What has become of a file after {@link #beginFlush}. */
+  enum Flushed {
+    /** The log has the file, and the members have its bytes. */
+    RECEIVED,
+    LOST,
+    /** It has lost its last name while its bytes waited through an outage. */
+    DELETED
+  }
+
+  /** As {@link #flush}, but need not wait. */
+  default CompletableFuture<Flushed> beginFlush(Descriptor descriptor) throws Outcome {
     flush(descriptor);
-    return CompletableFuture.completedFuture(true);
+    return CompletableFuture.completedFuture(Flushed.RECEIVED);
+  }
+
+  /** Internal. A copy of a small file, if its write buffer has every byte of it; else null. */
+  default @Nullable ByteString copyBuffered() {
+    return null;
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.lockstep.replication.client;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
@@ -39,6 +40,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One file as its descriptors and the kernel see it: reports losses, and keeps track of pages.
@@ -534,15 +536,27 @@ final class InodeContent implements FileContent {
   }
 
   @Override
-  public CompletableFuture<Boolean> beginFlush(Descriptor descriptor) throws Outcome {
+  public CompletableFuture<Flushed> beginFlush(Descriptor descriptor) throws Outcome {
     long losses = losses();
     throwLoss(descriptor);
     long upTo = file.buffer().lastWrite();
-    CompletableFuture<Boolean> received = new CompletableFuture<>();
-    session.run(() ->
-        file.writeBack()
-            .flush(upTo, () -> pieces.flush(() -> received.complete(losses() == losses))));
-    return received;
+    CompletableFuture<Flushed> flushed = new CompletableFuture<>();
+    Runnable end = () -> file.afterFirstLease(() -> flushed.complete(flushedSince(losses)));
+    session.run(() -> file.writeBack().flush(upTo, () -> pieces.flush(end)));
+    return flushed;
+  }
+
+  private Flushed flushedSince(long losses) {
+    if (losses() != losses) {
+      return Flushed.LOST;
+    }
+    return file.wasDeletedInOutage() ? Flushed.DELETED : Flushed.RECEIVED;
+  }
+
+  @Override
+  public @Nullable ByteString copyBuffered() {
+    ByteString bytes = file.buffer().copyWhole(Limits.PAYLOAD_BYTES_MAX);
+    return bytes != null && bytes.size() == knownSize() ? bytes : null;
   }
 
   private void runEvent(Function<EagerLock, List<LockEffect>> event) throws Outcome {

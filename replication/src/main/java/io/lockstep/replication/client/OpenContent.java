@@ -1,6 +1,7 @@
 package io.lockstep.replication.client;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.replication.members.FileId;
@@ -377,7 +378,7 @@ final class OpenContent implements FileContent {
   }
 
   @Override
-  public CompletableFuture<Boolean> beginFlush(Descriptor descriptor) throws Outcome {
+  public CompletableFuture<Flushed> beginFlush(Descriptor descriptor) throws Outcome {
     InodeContent content = enterWhenRoom();
     try {
       return content.beginFlush(descriptor);
@@ -485,6 +486,12 @@ final class OpenContent implements FileContent {
   public boolean ownsSize() {
     InodeContent content = active;
     return content != null && content.ownsSize();
+  }
+
+  @Override
+  public @Nullable ByteString copyBuffered() {
+    InodeContent content = active;
+    return content == null ? null : content.copyBuffered();
   }
 
   @Override

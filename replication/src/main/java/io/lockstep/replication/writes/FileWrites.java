@@ -81,6 +81,8 @@ public final class FileWrites implements LeaseUser {
   /** Whether a session has ended, and with it the delegation that hid a new file from others. */
   private boolean exposed;
 
+  private boolean deletedInOutage;
+
   /** Calls that wait in {@link #syncTimes}, and would fail if the lease were lost (P33). */
   private int timeSyncs;
 
@@ -268,12 +270,22 @@ public final class FileWrites implements LeaseUser {
 
   /** By any thread. As {@link FileLease#atEnd}, where a new file first gets its lease. */
   public void atLeaseEnd(Runnable task) {
+    afterFirstLease(() -> lease.atEnd(task));
+  }
+
+  /** By any thread. Runs the task when the file is like any other. Hurries nothing. */
+  public void afterFirstLease(Runnable task) {
     NewFile created = unleased;
     if (created == null) {
-      lease.atEnd(task);
+      task.run();
     } else {
-      CompletableFuture<?> _ = created.leased().thenRun(() -> lease.atEnd(task));
+      CompletableFuture<?> _ = created.leased().thenRun(task);
     }
+  }
+
+  /** Internal. Whether the file had no name left when this mount returned with work for it. */
+  public boolean wasDeletedInOutage() {
+    return deletedInOutage;
   }
 
   /** The log has the new file. */
@@ -699,6 +711,7 @@ public final class FileWrites implements LeaseUser {
 
     @Override
     public void onRetaken(Attributes settled, Token token) {
+      deletedInOutage = settled.getNlink() == 0;
       trimmedSize = UNTRIMMED;
       cycles.durable().onUncleanEnd();
       buffer.onArrivingLate(settled, shared.session().wallTimeNs());
@@ -708,6 +721,7 @@ public final class FileWrites implements LeaseUser {
 
     @Override
     public void onDeleted() {
+      deletedInOutage = true;
       losses.onDeleted();
     }
 

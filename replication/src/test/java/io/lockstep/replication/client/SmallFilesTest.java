@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
+import io.lockstep.replication.client.FileContent.Flushed;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.nio.charset.StandardCharsets;
@@ -28,7 +29,7 @@ class SmallFilesTest extends ClientCase {
     before.run();
     List<CompletableFuture<Boolean>> received = new ArrayList<>();
     for (Opened file : files) {
-      received.add(file.file().beginFlush(file.descriptor()));
+      received.add(file.file().beginFlush(file.descriptor()).thenApply(Flushed.RECEIVED::equals));
     }
     cluster.time.pass(SECOND_NS / 2);
     return received.stream().map(each -> each.getNow(null)).toList();
@@ -122,7 +123,7 @@ class SmallFilesTest extends ClientCase {
     file.write(0, "old bytes");
     CompletableFuture<Void> arrives = new CompletableFuture<>();
     cluster.member(1).writesWaitFor = arrives;
-    CompletableFuture<Boolean> received = file.file().beginFlush(file.descriptor());
+    CompletableFuture<Flushed> received = file.file().beginFlush(file.descriptor());
     cluster.time.pass(10 * MEMBER_TRIP_NS);
     assertThat(received).isNotDone();
     file.write(0, "new");

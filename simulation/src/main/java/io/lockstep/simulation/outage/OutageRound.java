@@ -67,9 +67,11 @@ public final class OutageRound {
       MountNode owner = random.nextInt(6) == 0 ? otherThan(victim) : victim;
       jobs.put(
           job,
-          random.nextInt(4) == 0
-              ? new TreeJob(job, owner, namesBehind, random)
-              : new FileJob(job, owner, pick(styles), locks, random));
+          switch (random.nextInt(5)) {
+            case 0 -> new TreeJob(job, owner, namesBehind, random);
+            case 1 -> new MoveJob(job, owner);
+            default -> new FileJob(job, owner, pick(styles), locks, random);
+          });
     }
   }
 

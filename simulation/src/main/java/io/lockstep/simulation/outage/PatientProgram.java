@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -164,6 +165,17 @@ final class PatientProgram {
 
   Attributes lookup(long directory, String entry) throws Outcome {
     return ask("lookup of " + entry, () -> vfs.lookup(directory, bytes(entry)));
+  }
+
+  Optional<Attributes> find(long directory, String entry) throws Outcome {
+    try {
+      return Optional.of(lookup(directory, entry));
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.NOT_FOUND) {
+        throw e;
+      }
+      return Optional.empty();
+    }
   }
 
   Files.Created create(long directory, String entry, OpenMode mode) throws Outcome {

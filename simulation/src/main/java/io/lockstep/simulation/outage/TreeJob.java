@@ -143,7 +143,7 @@ final class TreeJob implements Job {
   }
 
   private Optional<Attributes> findOwn(PatientProgram program, String file) throws Outcome {
-    Optional<Attributes> found = find(program, directory, file);
+    Optional<Attributes> found = program.find(directory, file);
     if (found.isPresent() != states.get(returned).containsKey(file)) {
       throw new Outcome(ErrorCode.IO_ERROR, "the mount does not show its own change");
     }
@@ -152,18 +152,6 @@ final class TreeJob implements Job {
 
   private static String anyName(PatientProgram program) {
     return "n" + program.chance.nextInt(NAMES);
-  }
-
-  private static Optional<Attributes> find(PatientProgram program, long parent, String file)
-      throws Outcome {
-    try {
-      return Optional.of(program.lookup(parent, file));
-    } catch (Outcome e) {
-      if (e.code() != ErrorCode.NOT_FOUND) {
-        throw e;
-      }
-      return Optional.empty();
-    }
   }
 
   private static byte[] filled(byte value) {
@@ -203,7 +191,7 @@ final class TreeJob implements Job {
         // Two looks into a snapshot must be equal.
         int dice = inode == directory ? reader.chance.nextInt(4) : 3;
         if (dice == 0) {
-          find(reader, inode, anyName(reader)).ifPresent(file -> found.add(file.getInode()));
+          reader.find(inode, anyName(reader)).ifPresent(file -> found.add(file.getInode()));
           return "";
         }
         Map<String, Long> listed = reader.list(inode);
@@ -274,9 +262,9 @@ final class TreeJob implements Job {
     do {
       foreign = anyName(intruder);
     } while (inUse.contains(foreign));
-    // The mount has one queue for all directories, and its other calls wait for that.
-    causes.add(behind ? Causes.Scope.WORK : this, intruder.nowNs());
-    if (behind && unlinks.hasUnlinkedSince(foreign, synced)) {
+    causes.add(this, intruder.nowNs());
+    if (behind) {
+      // A late creation of this name is dropped.
       causes.add(Causes.Scope.REMOVALS, intruder.nowNs());
     }
     write(intruder, foreign, OpenMode.READ_WRITE, Byte.MAX_VALUE);

@@ -58,7 +58,7 @@ class HandoverScenesTest extends BehindCase {
     MISSES_BYTES(
         Patch.of(
             "io.lockstep.fs.behind.ChangeQueue",
-            "changes.isDone() && closed.allSent().isDone()",
+            "changes.isDone() && allStored().isDone()",
             "changes.isDone()"),
         HandoverScenesTest::closedFileIsHeld),
     MISSES_TIMES(

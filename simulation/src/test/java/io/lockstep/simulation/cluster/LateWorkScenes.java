@@ -23,7 +23,8 @@ final class LateWorkScenes extends ReturnStage {
   private final long branch;
   private final long leaf;
 
-  LateWorkScenes() {
+  LateWorkScenes(int level) {
+    super(1, Variants.production().withFirstLevel(level));
     a = put(root, "a", "old");
     put(root, "b", "old");
     tree = end(mkdir(away, "tree")).getInode();
@@ -130,7 +131,7 @@ final class LateWorkScenes extends ReturnStage {
     mend();
     assertThat(succeeds(waiting)).isFalse();
     assertThat(succeeds(emptying)).isFalse();
-    expect("a", "b", "tree");
+    expect("a", "b", "lost+found", "tree");
     assertThat(read("a")).isEqualTo("old");
     assertThat(succeeds(start(() -> away.vfs().files().open(ROOT, a, OpenMode.READ)))).isFalse();
   }

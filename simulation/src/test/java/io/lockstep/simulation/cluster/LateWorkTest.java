@@ -1,5 +1,6 @@
 package io.lockstep.simulation.cluster;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
 import java.util.List;
 import java.util.function.Consumer;
@@ -20,20 +21,29 @@ class LateWorkTest {
     WRITE(it -> it.leaseKeepsTheName(true)),
     TREE(LateWorkScenes::openFileKeepsItsDirectories),
     NEW_TREE(LateWorkScenes::newDirectoryNeedsTheName),
+    // These two get no help from the rule that skips each refused change.
+    SIXTH_TREE(LateWorkScenes::openFileKeepsItsDirectories, FeatureLevel.SIXTH),
+    SIXTH_NEW_TREE(LateWorkScenes::newDirectoryNeedsTheName, FeatureLevel.SIXTH),
     TIMES(LateWorkScenes::editsAreDatedByTheirArrival),
     COPY(LateWorkScenes::sourceOfADroppedCopyStays),
     COPY_AND_LOOKUP(LateWorkScenes::sourceStaysIfItsRemovalFollowsALookup),
     RENAME(LateWorkScenes::waitingRenameNeedsTheName);
 
     private final Consumer<LateWorkScenes> steps;
+    private final int level;
 
     Scene(Consumer<LateWorkScenes> steps) {
+      this(steps, FeatureLevel.HIGHEST);
+    }
+
+    Scene(Consumer<LateWorkScenes> steps, int level) {
       this.steps = steps;
+      this.level = level;
     }
 
     @Override
     public void run() {
-      try (LateWorkScenes scenes = new LateWorkScenes()) {
+      try (LateWorkScenes scenes = new LateWorkScenes(level)) {
         steps.accept(scenes);
       }
     }
@@ -53,8 +63,8 @@ class LateWorkTest {
               "metadata.catalogue.SeenNames",
               "&& !wasUnused(row, inode)",
               ""),
-          Scene.TREE.catches("removes the parent", SKIPPED, "if (stays)", "if (false)"),
-          Scene.NEW_TREE.catches(
+          Scene.SIXTH_TREE.catches("removes the parent", SKIPPED, "if (stays)", "if (false)"),
+          Scene.SIXTH_NEW_TREE.catches(
               "forgets dropped inodes",
               "metadata.catalogue.Estates",
               ".addAllDropped(estate.getDroppedList())",

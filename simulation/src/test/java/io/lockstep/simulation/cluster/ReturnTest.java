@@ -32,7 +32,7 @@ class ReturnTest {
     CLEARED(ReturnScenes::lockWasCleared),
     RESTORED(ReturnScenes::masterWasRestored),
     LOST_ANSWERS(ReturnScenes::answersWereLost),
-    REPLACED(ReturnScenes::removedNameWasReplaced),
+    REPLACED(ReturnScenes::removedNameWasReplaced, FeatureLevel.SIXTH),
     CHMOD(ReturnScenes::chmodCameAfterAWrite, FeatureLevel.FOURTH),
     WRITTEN(ReturnScenes::removedFileWasWritten, FeatureLevel.FOURTH),
     OPENED(ReturnScenes::removedFileWasOpenedToWrite, FeatureLevel.FOURTH),

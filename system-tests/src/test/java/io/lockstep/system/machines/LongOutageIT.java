@@ -88,10 +88,21 @@ class LongOutageIT extends ClusterCase {
 
   @Test
   void lateWorkSparesSeenNamesAndIsDatedByItsArrival() throws Exception {
+    runBesideAReturningMount("late.py");
+  }
+
+  @Test
+  void closedFilesGetTheirNamesOrLieInLostAndFound() throws Exception {
+    runBesideAReturningMount("closed.py");
+    assertThat(cluster.ask("events").out()).contains("/inbox/taken");
+  }
+
+  private void runBesideAReturningMount(String program) throws Exception {
     script(
         TestCluster.launcher().resolveSibling("system-tests/src/test/resources/programs"),
-        "python3 late.py %s %s %d %d"
+        "python3 %s %s %s %d %d"
             .formatted(
+                program,
                 mounted("mount-returning"),
                 mounted("mount-b"),
                 cluster.process("mount-returning").pid(),

@@ -9,6 +9,7 @@ import io.lockstep.wire.message.AttributesOrBuilder;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.ModeAndOwner;
 import io.lockstep.wire.message.SetAttributesOrBuilder;
 import io.lockstep.wire.message.Timestamp;
 
@@ -68,6 +69,14 @@ public final class Inodes {
       case CHARACTER_DEVICE, BLOCK_DEVICE -> made.setRdev(asked.getRdev());
       default -> {}
     }
+  }
+
+  public static ModeAndOwner modeAndOwner(Attributes inode) {
+    return ModeAndOwner.newBuilder()
+        .setMode(inode.getMode())
+        .setUid(inode.getUid())
+        .setGid(inode.getGid())
+        .build();
   }
 
   /** Gives an {@link #empty} inode its time of birth, if the cluster stores those (P19). */

@@ -1,0 +1,83 @@
+package io.lockstep.simulation.cluster;
+
+import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
+import java.util.List;
+import java.util.function.Consumer;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.FieldSource;
+
+/** An outage drops no file whose close has succeeded (P32, P58). */
+class RescueTest {
+  private static final String DELEGATIONS = "metadata.catalogue.DelegationOperations";
+  private static final String SKIPPED = "metadata.catalogue.SkippedChanges";
+  private static final String LOST_AND_FOUND = "fs.vfs.LostAndFound";
+
+  @SuppressWarnings("ImmutableEnumChecker") // Its lambdas have no state.
+  enum Scene implements ScriptedScene {
+    UNRELATED(RescueScenes::unrelatedChangesCostNothing),
+    CHMOD(RescueScenes::lateChmodDoesNotReopenADirectory),
+    REPLACED(RescueScenes::lateUnlinkSparesTheFileThatHasTakenItsName),
+    TAKEN(RescueScenes::nameIsTaken),
+    PARENT(RescueScenes::parentIsRemoved),
+    LOCK(RescueScenes::lockIsLost),
+    QUOTAS(RescueScenes::quotasAreUsedUp),
+    STRANGERS(RescueScenes::strangersHaveTakenTheDirectories),
+    NEXT_OUTAGE(RescueScenes::rescueMeetsTheNextOutage),
+    NO_HEIR(RescueScenes::sessionLeavesNothing),
+    WRITTEN(it -> it.nameHasArrivedWithoutItsBytes(false)),
+    REMOVED(it -> it.nameHasArrivedWithoutItsBytes(true));
+
+    private final Consumer<RescueScenes> steps;
+
+    Scene(Consumer<RescueScenes> steps) {
+      this.steps = steps;
+    }
+
+    @Override
+    public void run() {
+      try (RescueScenes scenes = new RescueScenes()) {
+        steps.accept(scenes);
+      }
+    }
+  }
+
+  static final List<Mutant> MUTANTS =
+      List.of(
+          Scene.UNRELATED.catches(
+              "any change ends the delegation",
+              DELEGATIONS,
+              "SkippedChanges.coversWriters(state)",
+              "false"),
+          Scene.CHMOD.catches("sets the mode again", SKIPPED, "|| isOvertaken(change)", ""),
+          Scene.REPLACED.catches(
+              "overlooks a rename",
+              DELEGATIONS,
+              "note(state, rename.getNewParent(), rename.getNewName());",
+              ""),
+          Scene.PARENT.catches(
+              "stops at a refusal", SKIPPED, "coversWriters(state) &&", "false &&"),
+          Scene.LOCK.catches(
+              "keeps no copy", "fs.vfs.WriteBehind", "queue.copies().keep(copy);", ""),
+          Scene.REMOVED.catches(
+              "writes into a removed file",
+              "replication.client.InodeContent",
+              "file.wasDeletedInOutage()",
+              "false"),
+          Scene.QUOTAS.catches(
+              "obeys the quota", "metadata.catalogue.MasterState", "create.getRescue() ||", ""),
+          Scene.STRANGERS.catches(
+              "uses any directory", LOST_AND_FOUND, "&& isSafe.test(found)", ""));
+
+  @ParameterizedTest
+  @EnumSource
+  void closedFilesSurvive(Scene scene) {
+    scene.run();
+  }
+
+  @ParameterizedTest
+  @FieldSource("MUTANTS")
+  void mutantIsCaught(Mutant mutant) {
+    mutant.assertCaught();
+  }
+}
