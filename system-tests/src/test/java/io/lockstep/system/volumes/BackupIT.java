@@ -39,6 +39,7 @@ class BackupIT extends ClusterCase {
       ((EUID != 0)) || chown -h 1234:5678 . old dangling
       chmod 4750 old; chmod 1777 empty; chmod 750 .
       setfacl -m u:4321:r-x . large; setfacl -d -m g:8765:rwx deep
+      setfacl -m u:4321:rwx deep/er $'not-utf8-\\xff'
       """;
 
   @TempDir private Path work;
@@ -65,6 +66,17 @@ class BackupIT extends ClusterCase {
   @Test
   void treeOutlivesItsClusterInADirectory() throws Exception {
     outlive("repository");
+    // ramfs has no ACLs. The masks of the first three grant more than their groups have.
+    on(
+        cluster,
+        """
+        ((EUID == 0)) || exit 0
+        mkdir plain; mount -t ramfs plain plain; trap 'umount plain' EXIT
+        lockstep backup restore varied --into plain --from repository
+        modes() { (cd plain && stat -c %a large deep/er $'not-utf8-\\xff' old empty fifo); }
+        diff <(modes) <(printf '%s\\n' 644 755 644 4750 1777 644)
+        test ! -e plain/.lockstep-restore
+        """);
   }
 
   @Test

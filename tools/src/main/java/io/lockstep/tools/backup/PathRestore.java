@@ -38,12 +38,9 @@ public final class PathRestore {
     Path stage = Files.createDirectories(into).resolve(STAGE);
     Workspace workspace = Workspace.take(stage, "restore into " + into);
     try (workspace) {
-      if (!DefaultAcl.remove(workspace.files())) {
-        messages
-            .notes()
-            .accept(
-                into
-                    + " cannot have ACLs: a file that has one loses it, and its group gets the rights of the mask");
+      boolean hasAcls = new StoredAcls().removeDefault(workspace.files());
+      if (!hasAcls) {
+        messages.notes().accept(into + " cannot have ACLs: a file that has one loses it");
       }
       repository.restore(backup, paths, workspace.files(), new CompletableFuture<>());
       Path root = workspace.files().resolve(backup.volume());
@@ -56,6 +53,9 @@ public final class PathRestore {
           throw UserError.failed(
               "backup %s has no /%s; nothing was restored", backup.shortId(), path);
         }
+      }
+      if (!hasAcls) {
+        GroupRights.correct(repository, backup, workspace.files(), messages);
       }
       refuseExisting(wanted, into);
       Workspace.execute("sync", "--file-system", root.toString());

@@ -243,6 +243,19 @@ public final class Repository {
     restic.run(new Call(words, into, abort, messages.progress()));
   }
 
+  /**
+   * Mounts all backups, each in {@code ids/SHORT-ID}, until the abort. Returns why it has ended.
+   */
+  String serve(Path point, CompletableFuture<String> abort) {
+    List<String> words = List.of("mount", "--no-lock", point.toString());
+    try {
+      restic.run(new Call(words, point.getParent(), abort, _ -> {}));
+      return "the backups were unmounted";
+    } catch (UserError | IOException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
   private void run(List<String> words) throws UserError, IOException {
     restic.run(Call.of(words, line -> {}));
   }

@@ -90,6 +90,14 @@ final class Acl {
         | entries.get(last).rights;
   }
 
+  int owningGroupRights() {
+    return entries.stream()
+        .filter(entry -> entry.tag == OWNING_GROUP)
+        .findAny()
+        .orElseThrow()
+        .rights;
+  }
+
   /** The access list of an inode with this mode; empty if the mode alone says as much. */
   ByteString withMode(int mode) {
     if (entries.get(entries.size() - 2).tag != MASK) {

@@ -1,5 +1,6 @@
 package io.lockstep.wire.posix;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.wire.message.AttributesOrBuilder;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Owner;
@@ -40,6 +41,17 @@ public final class Rights {
 
   public static boolean isInGroup(Caller caller, int gid) {
     return caller.getGid() == gid || caller.getGroupsList().contains(gid);
+  }
+
+  /**
+   * The most that an access list lets the owning group do, whatever its mask: all without a list,
+   * and nothing with an invalid one.
+   */
+  public static int ofOwningGroup(ByteString acl) {
+    if (acl.isEmpty()) {
+      return 7;
+    }
+    return Acl.check(acl).isOk() ? new Acl(acl).owningGroupRights() : 0;
   }
 
   static boolean mayWrite(Caller caller, AttributesOrBuilder inode) {
