@@ -44,7 +44,7 @@ def address(machine: int) -> str:
 
 
 def invitation(text: str) -> list[str]:
-    return str(re.findall(r"lockstep (join \S{20,})", text)[0]).split()
+    return ["join", str(re.findall(r"lockstep join (?:.* )?(\S{20,})", text)[0])]
 
 
 def await_true(what: str, condition: Callable[[], bool]) -> None:

@@ -50,7 +50,7 @@ class FirstStepsIT {
   }
 
   private static void revokedClientStaysOut(Operator operator, Operator laptop) throws Exception {
-    laptop.types(operator.types("lockstep client add laptop").out());
+    laptop.types(operator.types("lockstep client add laptop --all-volumes").out());
     operator.types("lockstep metadata backup ~/b && lockstep client revoke laptop");
     operator.types(
         "until grep -qs laptop ~/'my dir'/storage/revoked; do sleep 0.1; done; lockstep cluster stop");
@@ -60,7 +60,7 @@ class FirstStepsIT {
     assertThat(shown(said)).contains("shut out: laptop, typo (unknown");
     operator.types(said.out().substring(said.out().indexOf('(') + 1, said.out().indexOf(')')));
     assertThat(shown(laptop.tries("mkdir ~/m; lockstep mount demo ~/m"))).contains("revoked");
-    laptop.types(operator.types("lockstep client add laptop2").out());
+    laptop.types(operator.types("lockstep client add laptop2 --all-volumes").out());
   }
 
   private static void slowJoinIsRepeated(Operator operator, String join) throws Exception {

@@ -285,7 +285,7 @@ class MachineRecipesIT {
     String lost = Machines.address(3);
     machines.cutPower(3);
     machines.cut(3);
-    follow(4, "join TOKEN", follow(1, "cluster token").out().replace("lockstep join", "").trim());
+    follow(4, "join TOKEN", follow(1, "cluster token").out().replaceFirst(".*<<<", "").trim());
     assertThat(on(1).tries(RECIPES.line("client revoke MACHINE", lost)).err())
         .as("too early")
         .contains("storage remove --gone " + lost, "master remove " + lost);

@@ -44,7 +44,9 @@ class KindsOfMachinesIT {
     String join = server("cluster init --machine ash --listen " + Machines.address(1)).out();
     server("volume create photos --replicas 1");
     succeeds(CommandRow.Kind.NO_DISK, words(join) + " --no-disk --machine oak");
-    succeeds(CommandRow.Kind.CLIENT, words(server("client add laptop").out()));
+    Said added = server("client add laptop");
+    assertThat(added.err()).contains("laptop may read and write volume photos.");
+    succeeds(CommandRow.Kind.CLIENT, words(added.out()));
     succeeds(
         CommandRow.Kind.READER,
         words(server("client add kiosk --volume photos --read-only").out()));
@@ -61,8 +63,9 @@ class KindsOfMachinesIT {
     machines.close();
   }
 
+  /** A {@link CommandShell} needs its standard input, so the token becomes an argument. */
   private static String words(String printed) {
-    return printed.strip().substring("lockstep ".length());
+    return printed.strip().substring("lockstep ".length()).replace("--token-file - <<< ", "");
   }
 
   private static Said server(String line) throws Exception {
@@ -125,6 +128,10 @@ class KindsOfMachinesIT {
     CommandShell client = SHELLS.get(kind);
     server("volume create home --replicas 1");
     server("volume create secret --replicas 1");
+    Said unnamed = SHELLS.get(CommandRow.Kind.SERVER).run("client add tablet");
+    assertThat(unnamed.exitCode()).isEqualTo(2);
+    assertThat(unnamed.err()).contains("3 volumes", "--volume NAME", "--all-volumes");
+    assertThat(server("client list").out()).doesNotContain("tablet");
     succeeds(kind, words(server("client add laptop --volume home --volume photos:ro").out()));
     assertThat(server("client list").out())
         .containsPattern("laptop +valid +home,photos +read and write home; read photos ");

@@ -92,7 +92,10 @@ class MirrorCommandsIT extends TwoClusters {
     String revoked = token(a, "gone");
     at(a, "lockstep client revoke gone-$v");
     String plain =
-        at(a, "lockstep client add plain-$v --output json").json().path("token").asString();
+        at(a, "lockstep client add plain-$v --volume $v --output json")
+            .json()
+            .path("token")
+            .asString();
 
     refuses(b, follow + good.substring(0, 40), "copy the whole line");
     refuses(b, follow + TokenText.of(wrong), "nothing was changed", "does not know");

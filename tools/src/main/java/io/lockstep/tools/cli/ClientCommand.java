@@ -24,9 +24,11 @@ import io.lockstep.wire.message.CreateToken;
 import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.IdentityRow;
 import io.lockstep.wire.message.JoinToken;
+import io.lockstep.wire.message.ListVolumes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevokeIdentity;
 import io.lockstep.wire.message.RoleMessage;
+import io.lockstep.wire.message.VolumeRow;
 import java.io.PrintWriter;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -155,6 +157,7 @@ final class ClientCommand extends CommandGroup {
       name = "add",
       description = {
         "Prints the command that lets another machine mount volumes of this cluster.",
+        "A new client gets the cluster's only volume. If there are several, give --volume or --all-volumes.",
         "The printed command contains a secret. It works once, within 24 hours.",
         "Run it again for a client whose certificate has expired. The client keeps its rights,"
             + " except for those that an option changes. Wider rights are recorded as an event."
@@ -274,7 +277,9 @@ final class ClientCommand extends CommandGroup {
     private JoinToken invite(AdminConnection connection) throws Outcome, UserError {
       Optional<ClientRights> kept = ClientRights.kept(Clients.list(connection), name);
       ClientRights before = kept.orElse(ClientRights.ALL);
-      ClientRights rights = options.applyTo(before);
+      ClientRights rights =
+          options.applyTo(
+              kept.isPresent() || options.choosesVolumes() ? before : onlyVolume(connection));
       if (rights.volumes().size() > 1) {
         // An older "client add" would take this client for a new one, and give it all volumes.
         connection.requireLevel(FeatureLevel.SIXTH, "a client with several volumes");
@@ -301,6 +306,21 @@ final class ClientCommand extends CommandGroup {
         output.err().println("With this token, " + said + ".");
       }
       return token;
+    }
+
+    private ClientRights onlyVolume(AdminConnection connection) throws Outcome, UserError {
+      Request list = Request.newBuilder().setListVolumes(ListVolumes.getDefaultInstance()).build();
+      List<String> volumes =
+          connection.ask(list, ClusterOptions.ASK_NS).getListVolumes().getVolumesList().stream()
+              .filter(row -> !row.getState().equals("DELETING"))
+              .map(VolumeRow::getName)
+              .toList();
+      if (volumes.size() != 1) {
+        throw UserError.misuse(
+            "the cluster has %s; give --volume NAME for each that %s needs, or --all-volumes, which includes later ones",
+            volumes.isEmpty() ? "no volume yet" : volumes.size() + " volumes", name);
+      }
+      return new ClientRights(volumes.getFirst(), /* readOnly= */ false);
     }
 
     private JoinToken create(AdminConnection connection, List<GrantMessage> grants) throws Outcome {

@@ -15,7 +15,6 @@ import java.util.stream.Collectors;
  * @param volumes by name; never empty
  */
 public record ClientRights(List<VolumeRight> volumes) {
-  /** Those of a new client, unless the operator limits them. */
   public static final ClientRights ALL = new ClientRights("", /* readOnly= */ false);
 
   /**

@@ -15,13 +15,17 @@ public final class TokenText {
 
   private TokenText() {}
 
-  /** The command for the machine that joins. It contains a secret. */
+  /**
+   * The command for the machine that joins. It contains a secret, which the shell passes on
+   * standard input. Unlike a pipe, this form allows {@code sudo} before it.
+   */
   public static String command(JoinToken token) {
-    return token.getMirrorOf().isEmpty()
-        ? "lockstep join " + of(token)
-        : "lockstep mirror follow " + token.getMirrorOf() + " " + of(token);
+    String command =
+        token.getMirrorOf().isEmpty() ? "join" : "mirror follow " + token.getMirrorOf();
+    return "lockstep " + command + " --token-file - <<< " + of(token);
   }
 
+  /** The launcher recognizes a token by its first four letters, which the first two fields give. */
   public static String of(JoinToken token) {
     return Base64.getUrlEncoder().withoutPadding().encodeToString(token.toByteArray());
   }
@@ -39,10 +43,11 @@ public final class TokenText {
     if (parts.length > 2) {
       throw UserError.misuse("%s has several join commands; keep only one", source);
     }
-    return tryParse(parts[parts.length - 1].replaceAll("[\"']", ""))
+    String last = parts[parts.length - 1];
+    return tryParse(last.substring(last.lastIndexOf('<') + 1).replaceAll("[\"']", ""))
         .orElseThrow(() ->
             UserError.misuse(
-                "%s has no join token; save the whole join command as it was printed, and nothing else",
+                "%s has no join token: copy the whole line as it was printed, and nothing else",
                 source));
   }
 

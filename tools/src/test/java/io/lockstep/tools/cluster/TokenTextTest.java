@@ -22,7 +22,7 @@ class TokenTextTest {
     assertThat(TokenText.parse(TokenText.of(TOKEN) + "\n")).isEqualTo(TOKEN);
     assertThat(TokenText.parse(TokenText.of(TOKEN).replaceAll(".{30}", "$0\r\n  ")))
         .isEqualTo(TOKEN);
-    assertThat(TokenText.of(TOKEN)).matches("[A-Za-z0-9_-]+");
+    assertThat(TokenText.of(TOKEN)).matches("CAES[A-Za-z0-9_-]+");
   }
 
   @Test
@@ -32,6 +32,7 @@ class TokenTextTest {
     for (String saved :
         new String[] {
           token,
+          "lockstep join " + token,
           "# for elm\r\n\r\n" + token + " # until Friday\r\n",
           '"' + token + "\"\n",
           "$ sudo " + command.replaceAll(".{30}", "$0\n"),

@@ -44,13 +44,15 @@ public final class RightsOptions {
       converter = NamedVolume.Converter.class,
       description =
           "let the client mount only this volume, with :ro only to read it; repeat it for each of"
-              + " the client's volumes (default for a new client: all)")
+              + " the client's volumes (default for a new client: the only volume)")
   private List<NamedVolume> volumes = new ArrayList<>();
 
   @Option(names = "--read-only", description = "let the client only read")
   private boolean readOnly;
 
-  @Option(names = "--all-volumes", description = "let a client of some volumes mount all volumes")
+  @Option(
+      names = "--all-volumes",
+      description = "let the client mount all volumes, also later ones")
   private boolean allVolumes;
 
   @Option(names = "--read-write", description = "let a client that could only read also write")
@@ -58,6 +60,11 @@ public final class RightsOptions {
 
   public boolean namesVolumes() {
     return !volumes.isEmpty();
+  }
+
+  /** Whether an option says which volumes the client may mount. */
+  public boolean choosesVolumes() {
+    return namesVolumes() || allVolumes;
   }
 
   public boolean isAnyGiven() {

@@ -25,9 +25,7 @@ public final class TokenSource {
   @Option(
       names = "--token-file",
       paramLabel = "FILE",
-      description =
-          "read the token from this file, or from standard input if FILE is -, so that no list of"
-              + " processes shows it")
+      description = "read the token from this file, or from standard input if FILE is -")
   private Path file;
 
   /** Internal. For a command that has other arguments before the token. */
