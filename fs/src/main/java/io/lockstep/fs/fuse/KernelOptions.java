@@ -9,8 +9,8 @@ import java.util.stream.Stream;
 /**
  * Spells the options of a mount for mount(2) and for fusermount. Of two opposite options the later
  * one counts, and only the result is passed on: newer versions of fusermount3 refuse {@code atime}.
- * A mount has {@code nosuid}, {@code nodev} and {@code noatime} unless an option cancels them.
- * Immutable.
+ * A mount has {@code nosuid} and {@code nodev} unless an option cancels them, and so has a
+ * read-only one {@code noatime}. Immutable.
  */
 final class KernelOptions {
   /** The flags of mount(2), each with the option that sets it and the one that clears it. */
@@ -35,7 +35,7 @@ final class KernelOptions {
   }
 
   private final MountOptions options;
-  private final Set<Flag> flags = EnumSet.of(Flag.NO_SETUID, Flag.NO_DEVICES, Flag.NO_ACCESS_TIMES);
+  private final Set<Flag> flags = EnumSet.of(Flag.NO_SETUID, Flag.NO_DEVICES);
 
   /** Options that are no flags. The kernel reads them as text. */
   private final List<String> words = new ArrayList<>(List.of("default_permissions"));
@@ -44,6 +44,7 @@ final class KernelOptions {
     this.options = options;
     if (options.readOnly()) {
       flags.add(Flag.READ_ONLY);
+      flags.add(Flag.NO_ACCESS_TIMES);
     }
     if (options.allowOther()) {
       words.add("allow_other");

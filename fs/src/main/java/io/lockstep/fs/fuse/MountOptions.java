@@ -100,8 +100,8 @@ public record MountOptions(
         kernel);
   }
 
-  /** Whether the mount table says relatime, which is {@code atime} among the kernel options. */
+  /** Whether reads move access times: unless {@code noatime} is the last option about them. */
   public boolean relatime() {
-    return kernelOptions.lastIndexOf("atime") > kernelOptions.lastIndexOf("noatime");
+    return kernelOptions.lastIndexOf("atime") >= kernelOptions.lastIndexOf("noatime");
   }
 }

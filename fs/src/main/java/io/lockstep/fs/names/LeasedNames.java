@@ -6,8 +6,10 @@ import io.lockstep.core.Check;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.MarkRead;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.ReleaseNames;
+import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -122,6 +124,9 @@ public final class LeasedNames {
 
   private static final int REMOVED_MAX = 64;
 
+  /** Bounds one message to lockd, and the time for which the cache is locked. */
+  private static final int EXPIRED_AT_ONCE_MAX = 1024;
+
   private static final int UNPACKED_MAX = 4096;
 
   /** The largest directory leaves one part in so many to the others, such as those on its path. */
@@ -139,6 +144,9 @@ public final class LeasedNames {
    * may still grant it.
    */
   private final Map<Long, Long> recalled = new HashMap<>();
+
+  /** What {@link #expireSome} has yet to give up. */
+  private final ArrayDeque<Directory> expired = new ArrayDeque<>();
 
   private final LentAttributes lent;
   private final List<ReleaseNames.Item> removed = new ArrayList<>();
@@ -406,6 +414,36 @@ public final class LeasedNames {
     }
   }
 
+  /**
+   * The master has stored this read. What the kernel keeps may stay: it expires within a second.
+   */
+  void onRead(MarkRead.Read read) {
+    Directory directory = directories.get(read.getInode());
+    FileNote file = files.get(read.getInode());
+    Attributes before = file == null ? null : unpack(file);
+    if (directory != null && directory.own != null) {
+      directory.own = Inodes.afterRead(directory.own, read);
+    } else if (before != null) {
+      file.attributes = Inodes.afterRead(before, read);
+      file.packed = null;
+    }
+  }
+
+  /** Has {@link #expireSome} give up all that is cached now. */
+  void expireAll() {
+    expired.clear();
+    expired.addAll(directories.values());
+  }
+
+  void expireSome() {
+    for (int i = 0; i < EXPIRED_AT_ONCE_MAX && !expired.isEmpty(); i++) {
+      Directory directory = expired.remove();
+      if (isLive(directory)) {
+        letGo(directory);
+      }
+    }
+  }
+
   /** Forgets the attributes of the inode. */
   void forgetAttributes(long inode) {
     Directory directory = directories.get(inode);
@@ -540,6 +578,7 @@ public final class LeasedNames {
     lent.onAllForgotten();
     released.clear();
     removed.clear();
+    expired.clear();
     recalled.clear();
     unpacked.clear();
     sizeBytes = 0;

@@ -5,6 +5,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.fs.names.LeasedNames.Directory;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangedEntries;
+import io.lockstep.wire.message.MarkRead;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.ReadDirectoriesReply;
 import io.lockstep.wire.message.ReadDirectoryReply;
@@ -507,7 +508,34 @@ public final class NameCache {
     }
   }
 
+  /** The master has stored this read of this mount. */
+  public void onRead(MarkRead.Read read) {
+    lock.lock();
+    try {
+      names.onRead(read);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   // ---- leases
+
+  /**
+   * Gives up some expired directories, because no recall announces new access times (P61).
+   *
+   * @param all whether all that is cached expires now
+   */
+  public void expire(boolean all) {
+    lock.lock();
+    try {
+      if (all) {
+        names.expireAll();
+      }
+      names.expireSome();
+    } finally {
+      lock.unlock();
+    }
+  }
 
   /** Forgets what is known of a directory, and what open questions bring about it. */
   public void distrust(long directory) {

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <p>They have two sources. The master's answers, which the name cache keeps, have everything. But
  * the holder of a file's exclusive lease has a newer size, blocks and times. Only this class joins
  * the two, by one rule: an answer counts only if these values have not changed hands since it was
- * asked for.
+ * asked for. The mount's {@link UnsentReads} come on top.
  *
  * <p>Both sources announce their changes by themselves, and the kernel then drops its copy. Code
  * that changes a file therefore has nobody to tell. Immutable.
@@ -37,7 +37,7 @@ final class InodeAttributes {
 
     /** What to show for an answer that was asked for after this moment; null = ask again. */
     @Nullable Attributes tryShow(Attributes answer) {
-      Attributes shown = contents.overlay(answer);
+      Attributes shown = names.reads().overlay(contents.overlay(answer));
       return changedHands.test(answer.getInode()) ? null : shown;
     }
 

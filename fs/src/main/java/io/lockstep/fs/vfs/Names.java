@@ -46,7 +46,11 @@ public final class Names implements SessionEvents {
   /** How long the kernel keeps attributes: a mount that is stopped cannot take them back. */
   static final long LENT_NS = TimeUnit.SECONDS.toNanos(1);
 
+  /** Leaves time to report a read, and to empty a full cache, within an hour (P61). */
+  private static final long CACHED_NS_MAX = TimeUnit.MINUTES.toNanos(50);
+
   private final NameCache cache;
+  private final UnsentReads reads = new UnsentReads();
   private final DirectoriesInUse inUse = new DirectoriesInUse();
   private final Clock clock;
   private final SessionClock life;
@@ -57,6 +61,7 @@ public final class Names implements SessionEvents {
   private volatile Shortcuts shortcuts = Shortcuts.ALL;
   private volatile long term;
   private volatile long tagsVersion;
+  private volatile long expiredNs;
 
   /**
    * @param tell sends to lockd without waiting; lockd asks again for what gets lost
@@ -74,6 +79,7 @@ public final class Names implements SessionEvents {
       NameCache cache) {
     this.cache = cache;
     this.clock = clock;
+    this.expiredNs = clock.nowNs();
     this.life = new SessionClock(times, clock.nowNs());
     this.holderLifeNs = times.holderLifeNs();
     this.tell = tell;
@@ -221,6 +227,10 @@ public final class Names implements SessionEvents {
     return inUse;
   }
 
+  UnsentReads reads() {
+    return reads;
+  }
+
   NameCache cache() {
     return cache;
   }
@@ -253,7 +263,16 @@ public final class Names implements SessionEvents {
     life.onOpened(sentNs);
     life.extend(sentNs);
     cache.releaseRemoved();
+    expire();
     release();
+  }
+
+  private void expire() {
+    boolean due = clock.nowNs() - expiredNs >= CACHED_NS_MAX;
+    if (due) {
+      expiredNs = clock.nowNs();
+    }
+    cache.expire(due);
   }
 
   @Override

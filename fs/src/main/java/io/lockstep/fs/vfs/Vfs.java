@@ -126,7 +126,7 @@ public final class Vfs implements AutoCloseable {
     this.privileges = new PrivilegeRemoval(lookups, names, changes);
     this.locks = new Locks(fileLocks, files, this.master);
     this.loans = new KernelLoans(names, lookups, threads);
-    this.accessTimes = new AccessTimes(this.master, lookups, changes, options);
+    this.accessTimes = new AccessTimes(this.master, lookups, names, changes, options);
 
     this.space = new LastKnown<>(this.master);
     closer.start();
@@ -315,7 +315,7 @@ public final class Vfs implements AutoCloseable {
 
   // ---- changes
 
-  /** A program reads this file or directory. With relatime, its access time moves soon. */
+  /** A program reads this file or directory. With relatime, its access time moves. */
   public void markRead(long inode) {
     accessTimes.onRead(inode);
   }
@@ -323,6 +323,11 @@ public final class Vfs implements AutoCloseable {
   /** Internal. The same for an open, after which the kernel may serve the reads itself. */
   public void markOpened(long inode) {
     accessTimes.onOpened(inode);
+  }
+
+  /** Internal. From now on, the access time shows an earlier open. */
+  public void markClosed(long inode) {
+    names.reads().tryShow(inode);
   }
 
   public Attributes makeDirectory(Caller caller, long parent, ByteString name, int mode)
@@ -506,7 +511,7 @@ public final class Vfs implements AutoCloseable {
     }
     SetAttributes.Builder set = change.message(inode).setCaller(caller);
     if (set.hasAtime()) {
-      accessTimes.onSet(inode);
+      names.reads().forget(inode);
     }
     if (change.belongsToHolder() || change.setsPrivileges(known)) {
       Attributes now = attributes(inode);

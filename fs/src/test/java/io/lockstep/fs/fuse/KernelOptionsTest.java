@@ -15,8 +15,9 @@ class KernelOptionsTest {
   }
 
   @Test
-  void setuidDevicesAndAccessTimesAreOffUnlessAskedFor() {
-    assertThat(with().flags()).isEqualTo(0x406);
+  void setuidAndDevicesAreOffUnlessAskedFor() {
+    assertThat(with().flags()).isEqualTo(0x6);
+    assertThat(with("noatime").flags()).isEqualTo(0x406);
     assertThat(with("suid", "dev", "atime").flags()).isZero();
   }
 

@@ -3,9 +3,12 @@ package io.lockstep.fs.vfs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.Timestamp;
 import java.util.List;
@@ -24,8 +27,25 @@ class AccessTimesTest {
   }
 
   private Vfs withRelatime() {
+    MasterPort current =
+        new MasterPort() {
+          @Override
+          public Reply ask(Request request, long timeoutNs) throws Outcome {
+            return memory.master.ask(request, timeoutNs);
+          }
+
+          @Override
+          public Reply mutate(Request.Builder request, long timeoutNs) throws Outcome {
+            return memory.master.mutate(request, timeoutNs);
+          }
+
+          @Override
+          public int level() {
+            return FeatureLevel.SEVENTH;
+          }
+        };
     return new Vfs(
-        memory.master,
+        current,
         new MemoryContents(memory.master),
         memory.locks(),
         plain.options().withRelatime(true),
@@ -37,13 +57,11 @@ class AccessTimesTest {
   }
 
   @Test
-  void firstReadsShareOneMessageAndLaterOnesNeedNone() throws Outcome {
+  void readsShareOneMessageAndMoveNoCtime() throws Outcome {
     List<Attributes> made = List.of(make("a"), make("b"));
-    for (int i = 0; i < 2; i++) {
-      try (Vfs vfs = withRelatime()) {
-        made.forEach(each -> vfs.markRead(each.getInode()));
-        vfs.markRead(999_999);
-      }
+    try (Vfs vfs = withRelatime()) {
+      made.forEach(each -> vfs.markRead(each.getInode()));
+      vfs.markRead(999_999);
     }
     assertThat(memory.master.asked(BodyCase.MARK_READ)).isOne();
     for (Attributes before : made) {
@@ -67,6 +85,18 @@ class AccessTimesTest {
     }
     assertThat(plain.attributes(once).getAtime()).isEqualTo(Timestamp.getDefaultInstance());
     assertThat(plain.attributes(twice).getAtime()).isNotEqualTo(Timestamp.getDefaultInstance());
+  }
+
+  /** {@code cp -p} asks the open file for the time that it copies. */
+  @Test
+  void openShowsOnlyOnceTheFileIsReadOrClosed() throws Outcome {
+    Attributes made = make("a");
+    try (Vfs vfs = withRelatime()) {
+      vfs.markOpened(made.getInode());
+      assertThat(vfs.attributes(made.getInode()).getAtime()).isEqualTo(made.getAtime());
+      vfs.markClosed(made.getInode());
+      assertThat(vfs.attributes(made.getInode()).getAtime()).isNotEqualTo(made.getAtime());
+    }
   }
 
   @Test

@@ -250,9 +250,11 @@ public final class MasterState {
         && AccountOperations.exceeds(state, namespace, changed, request.getSetXattr())) {
       return Replies.failure(ErrorCode.QUOTA_EXCEEDED, "the attribute exceeds a quota");
     }
+    // A snapshot shares the access times of inodes that nothing else has changed (P61).
+    boolean onlyReads = request.getMarkRead().getReadsCount() > 0;
     Reply reply =
         namespace.apply(
-            snapshots.keeping(state, changed),
+            onlyReads ? state : snapshots.keeping(state, changed),
             request,
             new Stamp(operation.getWallTimeNs(), operation.getSet()));
     delegations.onPassed(state, met, request, reply);

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.catalogue;
 
 import io.lockstep.wire.message.ApplyChanges;
+import io.lockstep.wire.message.MarkRead;
 import io.lockstep.wire.message.OpenAhead;
 import io.lockstep.wire.message.ReclaimLeases;
 import io.lockstep.wire.message.RefreshInodes;
@@ -61,7 +62,12 @@ public record NamedObjects(List<Long> inodes, List<Long> sets, long volume) {
                           .map(RefreshInodes.Update::getInode),
                       r.getRefreshInodes().getClosedList().stream())
                   .toList());
-      case MARK_READ -> inodes(r.getMarkRead().getInodesList());
+      case MARK_READ ->
+          inodes(
+              Stream.concat(
+                      r.getMarkRead().getInodesList().stream(),
+                      r.getMarkRead().getReadsList().stream().map(MarkRead.Read::getInode))
+                  .toList());
       case SET_XATTR -> inode(r.getSetXattr().getInode());
       case DELEGATE -> inodes(Delegations.directories(r.getDelegate()));
       case REMOVE_XATTR -> inode(r.getRemoveXattr().getInode());

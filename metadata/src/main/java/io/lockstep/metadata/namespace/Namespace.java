@@ -13,6 +13,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeepObjectReply;
+import io.lockstep.wire.message.MarkRead;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
@@ -119,7 +120,7 @@ public final class Namespace {
       case SET_ATTRIBUTES -> setAttributes(change, request.getSetAttributes());
       case REFRESH_INODES -> Refresh.refresh(change, request.getRefreshInodes());
       case ADD_SEGMENT -> new Segments(change).add(request.getAddSegment(), stamp.set());
-      case MARK_READ -> markRead(change, request.getMarkRead().getInodesList());
+      case MARK_READ -> markRead(change, request.getMarkRead());
       case SET_XATTR -> Xattrs.set(change, request.getSetXattr());
       case REMOVE_XATTR -> Xattrs.remove(change, request.getRemoveXattr());
       default -> notServed(request);
@@ -141,11 +142,19 @@ public final class Namespace {
     return code.isOk() ? CommonReplies.attributes(inode) : CommonReplies.refused(code);
   }
 
-  private static Reply markRead(Change change, List<Long> inodes) {
-    for (long id : inodes) {
+  private static Reply markRead(Change change, MarkRead asked) {
+    for (long id : asked.getInodesList()) {
       Inode inode = change.inode(id);
       if (inode != null && Inodes.isAtimeDue(inode.attributes(), Convert.nanos(change.now()))) {
         inode.change().setAtime(change.now());
+      }
+    }
+    for (MarkRead.Read read : asked.getReadsList()) {
+      Inode inode = change.inode(read.getInode());
+      if (inode != null
+          && Timestamps.isValid(read.getTime())
+          && Inodes.movesAtime(inode.attributes(), read)) {
+        inode.change().setAtime(Timestamps.inRange(read.getTime()));
       }
     }
     return Replies.OK;

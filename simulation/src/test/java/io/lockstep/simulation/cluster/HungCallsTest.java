@@ -255,7 +255,7 @@ class HungCallsTest {
     if (hanging == BodyCase.MARK_READ) {
       programs.start(programs::markRead);
       awaitPrograms();
-      pass(4);
+      pass(64);
     }
   }
 

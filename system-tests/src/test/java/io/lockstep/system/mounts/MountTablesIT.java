@@ -125,7 +125,7 @@ class MountTablesIT extends ClusterCase {
             mount -t lockstep -o "secret-file=$secret" "$source" "$dir"; flags
             umount "$dir"
             """);
-    assertThat(said).containsExactly("rw,nosuid,nodev,noatime");
+    assertThat(said).containsExactly("rw,nosuid,nodev,relatime");
   }
 
   @Test

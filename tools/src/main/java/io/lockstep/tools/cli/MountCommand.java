@@ -62,7 +62,7 @@ import picocli.CommandLine.Spec;
       "  soft                 the same as timeout=30s",
       "  lease-idle=TIME      how long an unused file stays cached (1s to 3h)",
       "  metrics=[HOST:]PORT  serve /metrics and /health over HTTP on this port",
-      "  relatime             let reads update access times (default: noatime)",
+      "  noatime              do not let reads update access times (default: relatime)",
       "  sloppy               warn of unknown options, instead of failing",
       "",
       "Example: lockstep mount photos ~/photos -o ro"

@@ -56,6 +56,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -393,7 +394,7 @@ public final class MountProcess {
       LOG.warn("relatime needs feature level {}: this mount has noatime", FeatureLevel.SECOND);
       options =
           options.withKernelOptions(
-              options.kernelOptions().stream().filter(each -> !each.equals("atime")).toList());
+              Stream.concat(options.kernelOptions().stream(), Stream.of("noatime")).toList());
     }
     try {
       if (handover == null) {

@@ -114,7 +114,7 @@ class MountFlagsTest {
 
   @Test
   void lastOptionAboutAccessTimesCounts() throws UserError {
-    assertThat(parse("defaults").mount().relatime()).isFalse();
+    assertThat(parse("defaults").mount().relatime()).isTrue();
     assertThat(parse("noatime", "relatime").mount().relatime()).isTrue();
     assertThat(parse("relatime", "noatime").mount().relatime()).isFalse();
   }

@@ -9,6 +9,7 @@ import io.lockstep.wire.message.AttributesOrBuilder;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.MarkRead;
 import io.lockstep.wire.message.ModeAndOwner;
 import io.lockstep.wire.message.SetAttributesOrBuilder;
 import io.lockstep.wire.message.Timestamp;
@@ -151,6 +152,20 @@ public final class Inodes {
   public static boolean isAtimeDue(AttributesOrBuilder inode, long wallTimeNs) {
     long changedNs = Math.max(Convert.nanos(inode.getMtime()), Convert.nanos(inode.getCtime()));
     return Convert.nanos(inode.getAtime()) <= Math.max(changedNs, wallTimeNs - DAY_NS);
+  }
+
+  /** Whether an earlier read moves the access time. Not if a program may have set it since. */
+  public static boolean movesAtime(AttributesOrBuilder inode, MarkRead.Read read) {
+    long readNs = Convert.nanos(read.getTime());
+    boolean untouched =
+        Convert.nanos(inode.getCtime()) <= readNs
+            || (read.hasAtime() && read.getAtime().equals(inode.getAtime()));
+    return untouched && isAtimeDue(inode, readNs);
+  }
+
+  /** The attributes after an earlier read. */
+  public static Attributes afterRead(Attributes inode, MarkRead.Read read) {
+    return movesAtime(inode, read) ? inode.toBuilder().setAtime(read.getTime()).build() : inode;
   }
 
   /** Clears setuid, and setgid if the group may execute: due on a write, a truncate or a chown. */
