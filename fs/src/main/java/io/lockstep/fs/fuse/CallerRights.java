@@ -27,6 +27,7 @@ record CallerRights(int thread, Caller caller, long capabilities) {
   static final long CAP_SYS_ADMIN = 1 << 21;
   private static final long CAP_CHOWN = 1;
   private static final long CAP_DAC_OVERRIDE = 1 << 1;
+  private static final long CAP_DAC_READ_SEARCH = 1 << 2;
   private static final long CAP_FOWNER = 1 << 3;
 
   private static final long CAP_SETFCAP = 1L << 31;
@@ -102,6 +103,10 @@ record CallerRights(int thread, Caller caller, long capabilities) {
 
   boolean mayOverrideMode(Owner owner) {
     return hasOver(owner, CAP_DAC_OVERRIDE);
+  }
+
+  boolean mayReadAll(Owner owner) {
+    return hasOver(owner, CAP_DAC_OVERRIDE | CAP_DAC_READ_SEARCH);
   }
 
   boolean keepsSetgid(Owner owner) {

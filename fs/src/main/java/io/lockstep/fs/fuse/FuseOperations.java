@@ -19,6 +19,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.posix.EntryNames;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
@@ -40,6 +41,7 @@ final class FuseOperations {
   private final KernelCaches caches;
   private final KernelWrites writes;
   private final Journal journal;
+  private final SnapshotGuard snapshots;
 
   FuseOperations(
       FuseReply.Channel channel,
@@ -52,6 +54,7 @@ final class FuseOperations {
     this.caches = caches;
     this.writes = new KernelWrites(vfs, caches, journal);
     this.journal = journal;
+    this.snapshots = new SnapshotGuard(vfs);
     this.frame =
         new RequestFrame(vfs, caches, new LockFences(journal, mountPoint, vfs.clock()::nowNs));
     this.locks = new LockOperations(channel, frame, vfs, journal, programs);
@@ -64,6 +67,10 @@ final class FuseOperations {
   // ---- names and attributes
 
   void lookup(FuseThread t, FuseRequest in) throws Outcome {
+    // The kernel asks for "." to resolve a file handle, which needs no right to search.
+    if (!EntryNames.isSpecial(in.name())) {
+      snapshots.check(in, inode(in), SnapshotGuard.EXECUTE);
+    }
     found(t, caches.lookup(t.pid(), in.node(), in.name()));
   }
 
@@ -170,6 +177,8 @@ final class FuseOperations {
 
   void open(FuseThread t, FuseRequest in) throws Outcome {
     int flags = in.openFlags();
+    snapshots.check(
+        in, inode(in), LinuxFlags.executes(flags) ? SnapshotGuard.EXECUTE : SnapshotGuard.READ);
     maybeMarkOpened(in);
     OpenMode how = LinuxFlags.mode(flags);
     boolean kills = how.truncate() && in.openKillsPrivileges();
@@ -245,6 +254,7 @@ final class FuseOperations {
   }
 
   void release(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.markClosed(inode(in));
     vfs.locks().close(in.handle());
     caches.release(in.handle());
     ok(t);
@@ -275,6 +285,7 @@ final class FuseOperations {
   // ---- directories
 
   void opendir(FuseThread t, FuseRequest in) throws Outcome {
+    snapshots.check(in, inode(in), SnapshotGuard.READ);
     maybeMarkOpened(in);
     long handle = vfs.directories().open(inode(in), in.user());
     journal.onDirectoryOpened(handle, inode(in));
@@ -309,6 +320,7 @@ final class FuseOperations {
   }
 
   void releasedir(FuseThread t, FuseRequest in) throws Outcome {
+    vfs.markClosed(inode(in));
     vfs.directories().release(in.handle());
     ok(t);
   }

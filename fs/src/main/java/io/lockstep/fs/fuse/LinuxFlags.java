@@ -86,7 +86,7 @@ public final class LinuxFlags {
         (flags & O_TRUNC) != 0,
         isDirect(flags),
         isAppend(flags),
-        (flags & FMODE_EXEC) != 0);
+        executes(flags));
   }
 
   static boolean isDirect(int flags) {
@@ -130,6 +130,11 @@ public final class LinuxFlags {
    */
   static boolean movesAtime(int flags) {
     return (flags & O_ACCMODE) != O_WRONLY && (flags & O_NOATIME) == 0;
+  }
+
+  /** Whether execve(2) opens the file. */
+  static boolean executes(int flags) {
+    return (flags & FMODE_EXEC) != 0;
   }
 
   static boolean isAppend(int flags) {

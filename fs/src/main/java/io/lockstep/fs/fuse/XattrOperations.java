@@ -56,6 +56,9 @@ final class XattrOperations {
         throw new Outcome(ErrorCode.NO_ATTRIBUTE, "the file has no capabilities");
       }
     }
+    if (in.name().startsWith(USER)) {
+      new SnapshotGuard(vfs).check(in, frame.inode(in.node()), SnapshotGuard.READ);
+    }
     if (inline == InlineXattr.ACCESS_ACL && vfs.options().acls()) {
       acl(t, caches.accessAcl(in.node()), in.xattrBytes());
     } else {

@@ -357,7 +357,9 @@ public final class KernelCaches {
     // lseek(2) to the end and fstat(2) must ask, so that they can fail.
     long inode = shown.getInode();
     boolean watched = vfs.files().lockOut().holds(inode) || readBacks.isWatched(inode);
-    return new Answer(node, numbered, nameSeconds, watched ? 0 : attributeSeconds);
+    // Each lookup below .snapshots must arrive, because its answer depends on the caller.
+    double keptSeconds = vfs.options().hasLiveRights(inode) ? 0 : nameSeconds;
+    return new Answer(node, numbered, keptSeconds, watched ? 0 : attributeSeconds);
   }
 
   /** The directory under which the names that the kernel keeps in this node are on record. */

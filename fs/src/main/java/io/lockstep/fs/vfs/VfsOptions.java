@@ -75,6 +75,14 @@ public record VfsOptions(
     return process != 0;
   }
 
+  /**
+   * Whether the permissions of the live inode hold for this one, too: below {@code .snapshots},
+   * unless the mount shows nothing else.
+   */
+  public boolean hasLiveRights(long inode) {
+    return SnapshotTree.isInOne(inode) && !SnapshotTree.contains(root);
+  }
+
   public boolean isSnapshot() {
     return SnapshotTree.isInOne(root);
   }

@@ -195,6 +195,49 @@ class LinuxFeaturesIT extends ClusterCase {
   }
 
   @Test
+  void purgeByAccessTimeSparesAFileThatWasJustRead() throws Exception {
+    String purged =
+        run(
+            """
+            mkdir a/purge; for name in read copied unread; do echo $name >a/purge/$name; done
+            touch -d '40 days ago' a/purge/*; cd b/purge
+            cat read >/dev/null; cp -p copied copy
+            find . -type f -atime +30 | sort
+            """);
+    assertThat(purged).isEqualTo("./copy\n./unread");
+  }
+
+  @Test
+  @Needs(ROOT)
+  void withdrawnRightEndsAlsoInSnapshots() throws Exception {
+    Path loose = cluster.mount("mount-guarded", VOLUME, "cache=loose", "allow_other");
+    run(
+        """
+        mkdir -p a/home/below; echo old | tee a/home/{gone,below/file} a/letter a/listed
+        setfattr -n user.note -v old a/letter; chown -R 60001:60001 a/home a/letter
+        """);
+    assertThat(cluster.ask("snapshot", "create", VOLUME, "open").exitCode()).isZero();
+    run(
+        """
+        old=.snapshots/open/LinuxFeaturesIT; mounts=("$(realpath a/..)" "$(realpath b/..)" %s)
+        refused() { { not as 60002 "$top" "$@"; } 2>&1 | grep 'Permission denied'; }
+        for top in "${mounts[@]}"; do as 60002 "$top" cat $old/{home/gone,letter,listed}; done
+        rm a/home/gone; chmod 700 a/home a/letter; setfacl -m u:60002:- a/listed
+        for top in "${mounts[@]}"; do
+          # The owner fills the kernel's caches just before the stranger comes.
+          as 60001 "$top" sh -c "ls -lR $old/home; cat $old/home/gone $old/home/below/file"
+          refused cat $old/home/gone; refused stat $old/home/below/file; refused ls $old/home
+          refused cat $old/letter; refused getfattr -n user.note $old/letter; refused cat $old/listed
+          [[ $(stat -c %%a "$top/$old/home") == 755 ]]
+        done
+        chmod 755 a/home; as 60002 "${mounts[1]}" cat $old/home/gone
+        """
+            .formatted(loose));
+    cluster.stop("mount-guarded");
+    assertThat(cluster.ask("snapshot", "delete", VOLUME, "open").exitCode()).isZero();
+  }
+
+  @Test
   @Needs(ROOT)
   void withdrawnRightEndsAlsoUnderANewName() throws Exception {
     run(
