@@ -44,7 +44,7 @@ need_test_tools() {
   need_backup_tools; need_browser; need has_fusermount fuse3
   need has_fio fio; need has_rsync rsync; need has_sqlite3 sqlite3; need has_setfattr attr; need has_git git
   need has_filefrag e2fsprogs; need has_make make; need "has xz" xz-utils; need "has python3" python3
-  need "has setfacl" acl; need "has socat" socat; need has_setcap libcap2-bin; need has_libfaketime libfaketime
+  need "has setfacl" acl; need "has socat" socat; need "has vim" vim; need "has dpkg" dpkg; need has_setcap libcap2-bin; need has_libfaketime libfaketime
   # Other systems give these programs other names.
   ! has apt-get || need "test -x /usr/lib/cargo/bin/coreutils/sync" rust-coreutils
   # Faults of real processes: networks that are cut, disks that lose power, errors of disks by a preloaded shim.

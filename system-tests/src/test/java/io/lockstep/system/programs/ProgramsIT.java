@@ -10,8 +10,8 @@ import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.programs.Committers.Tally;
 import io.lockstep.system.rig.FaultCluster;
+import io.lockstep.system.rig.Filler;
 import io.lockstep.system.rig.KeptMount;
-import io.lockstep.system.rig.PrivateNetwork;
 import io.lockstep.system.rig.TestCluster;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -76,16 +76,6 @@ class ProgramsIT {
 
   /** A commit that waits so long after the fault has begun counts as hit by it. */
   private static final long HELD_UP_MS = 250;
-
-  /** Reserves ever smaller files until the volume takes no more. */
-  private static final String FILL =
-      """
-      mkdir -p "$1"; kib=262144
-      while [ $kib -ge 4 ]; do
-        file=$(mktemp -p "$1") || break
-        fallocate -l ${kib}KiB "$file" || kib=$((kib / 4))
-      done
-      """;
 
   private final List<String> complaints = new ArrayList<>();
   private final Map<String, Map<String, Tally>> table = new LinkedHashMap<>();
@@ -191,7 +181,7 @@ class ProgramsIT {
         faults.restorePower();
       }
       case FULL_VOLUME -> fillVolume();
-      case CLIENT_CUT_OFF -> outage(this::cutOffClient);
+      case CLIENT_CUT_OFF -> outage(() -> faults.cutOffMount(0));
       case NETWORK_DOWN -> outage(faults::cutNetwork);
       case MOUNT_KILLED -> {
         killMount();
@@ -235,19 +225,12 @@ class ProgramsIT {
     Map<String, Tally> before = committers.status();
     Path filler = point.resolve("filler");
     committers.allowCheckpoints();
-    TestCluster.shell(FILL, filler);
+    Filler.fill(filler);
     demand(
         "do not notice the full volume: INCONCLUSIVE",
         before,
         (old, now) -> now.failed() > old.failed());
     TestCluster.removeTree(filler);
-  }
-
-  private void cutOffClient() throws Exception {
-    faults.cutFromMasters(0, PrivateNetwork.Fate.LOST);
-    for (int number = 1; number <= FaultCluster.STORAGES; number++) {
-      faults.cutLink(0, number);
-    }
   }
 
   private void outage(Blow cut) throws Exception {

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -30,6 +31,8 @@ public final class FaultCluster implements AutoCloseable {
   public static final List<String> DAEMONS =
       List.of(master(1), master(2), master(3), storage(1), storage(2), storage(3));
 
+  private final int servers;
+  private final List<String> daemons;
   private final TestCluster cluster;
   private final ControlGroups groups;
   private final PrivateNetwork network;
@@ -37,7 +40,12 @@ public final class FaultCluster implements AutoCloseable {
   private final DiskFaults diskFaults;
   private final List<Path> mounts = new ArrayList<>();
 
-  private FaultCluster(Path top, long diskBytes) throws Exception {
+  private FaultCluster(Path top, long diskBytes, int servers) throws Exception {
+    this.servers = servers;
+    this.daemons =
+        Stream.concat(
+                DAEMONS.stream().limit(servers), DAEMONS.stream().skip(MASTERS).limit(servers))
+            .toList();
     Path launcher = DiskFaults.copy("in-group", top);
     Files.setPosixFilePermissions(
         launcher, java.nio.file.attribute.PosixFilePermissions.fromString("rwx------"));
@@ -54,7 +62,7 @@ public final class FaultCluster implements AutoCloseable {
                 "DISK_FAULTS", diskFaults.control().toString()));
     this.groups = new ControlGroups(cluster.directory().records(), groupsName);
     cluster.closes(groups);
-    this.disks = new PowerDisks(cluster.directory(), DAEMONS, diskBytes);
+    this.disks = new PowerDisks(cluster.directory(), daemons, diskBytes);
     cluster.closes(disks);
     this.network = new PrivateNetwork(groups);
   }
@@ -71,7 +79,12 @@ public final class FaultCluster implements AutoCloseable {
 
   /** The same with disks of this size. */
   public static FaultCluster start(int mountCount, long diskBytes) throws Exception {
-    FaultCluster made = new FaultCluster(TestCluster.runDirectory("faults"), diskBytes);
+    return start(mountCount, diskBytes, MASTERS);
+  }
+
+  /** The same with up to three servers, each of which has a master and a storage daemon. */
+  public static FaultCluster start(int mountCount, long diskBytes, int servers) throws Exception {
+    FaultCluster made = new FaultCluster(TestCluster.runDirectory("faults"), diskBytes, servers);
     try {
       made.startAll(mountCount);
       return made;
@@ -84,17 +97,14 @@ public final class FaultCluster implements AutoCloseable {
 
   private void startAll(int mountCount) throws Exception {
     cluster.useTls();
-    for (int i = 1; i <= MASTERS; i++) {
-      introduce(master(i));
-    }
-    for (int i = 1; i <= STORAGES; i++) {
-      introduce(storage(i));
+    for (String role : daemons) {
+      introduce(role);
     }
     for (int i = 0; i < mountCount; i++) {
       introduce(mountRole(i));
     }
     startDaemons();
-    cluster.createVolume(VOLUME, STORAGES);
+    cluster.createVolume(VOLUME, servers);
     for (int i = 0; i < mountCount; i++) {
       String cache = i < MOUNTS ? "cache=coherent" : "cache=loose";
       mounts.add(cluster.beginMount(mountRole(i), VOLUME, cache));
@@ -113,7 +123,7 @@ public final class FaultCluster implements AutoCloseable {
   public void close() throws IOException, UserError {
     try {
       mend();
-      for (int i = 1; i <= STORAGES; i++) {
+      for (int i = 1; i <= servers; i++) {
         groups.thaw(storage(i));
       }
     } finally {
@@ -150,7 +160,7 @@ public final class FaultCluster implements AutoCloseable {
 
   /** All masters and all storage daemons. */
   void startDaemons() throws Exception {
-    cluster.startDaemons(MASTERS, STORAGES);
+    cluster.startDaemons(servers, servers);
   }
 
   /** Sends SIGKILL to a daemon. */
@@ -170,7 +180,7 @@ public final class FaultCluster implements AutoCloseable {
 
   /** Starts the masters that do not run. One that lost its disk gets a copy from the others. */
   public void restartMasters() throws Exception {
-    cluster.startMasters(MASTERS);
+    cluster.startMasters(servers);
   }
 
   /** Replaces the disk of this master, which does not run, by a new and empty one. */
@@ -224,8 +234,16 @@ public final class FaultCluster implements AutoCloseable {
   }
 
   public void cutFromMasters(int mount, PrivateNetwork.Fate fate) throws Exception {
-    for (int i = 1; i <= MASTERS; i++) {
+    for (int i = 1; i <= servers; i++) {
       network.cutLink(mountRole(mount), port(master(i)), fate);
+    }
+  }
+
+  /** Drops all packets between this mount and the servers. */
+  public void cutOffMount(int mount) throws Exception {
+    cutFromMasters(mount, PrivateNetwork.Fate.LOST);
+    for (int number = 1; number <= servers; number++) {
+      cutLink(mount, number);
     }
   }
 
@@ -279,11 +297,11 @@ public final class FaultCluster implements AutoCloseable {
    */
   public void cutPower() throws Exception {
     network.cutAll();
-    for (String role : DAEMONS) {
+    for (String role : daemons) {
       cluster.process(role).kill();
     }
     disks.copy();
-    for (String role : DAEMONS) {
+    for (String role : daemons) {
       groups.awaitEmpty(role);
     }
   }

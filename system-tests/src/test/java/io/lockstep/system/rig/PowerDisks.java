@@ -85,7 +85,7 @@ public final class PowerDisks implements Closeable {
   }
 
   /** Copies all disks as they are now, for {@link #restore}. */
-  void copy() throws IOException {
+  public void copy() throws IOException {
     TestCluster.shell("cp --reflink=always \"$1\" \"$1.cut\"", disks);
   }
 
