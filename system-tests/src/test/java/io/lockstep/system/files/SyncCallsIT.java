@@ -36,8 +36,7 @@ class SyncCallsIT extends ClusterCase {
     Path device = Path.of("/sys/dev/block", script(point, "mountpoint -d ."));
     String use = Files.readString(device.resolve("diskseq"));
     play("mount-syncfs", point, "syncfs", "killed");
-    cluster.kill("mount-syncfs");
-    assertThat(TestCluster.run(Map.of(), List.of("umount", point.toString())).exitCode()).isZero();
+    TestCluster.shell("umount -ic \"$1\"", point);
     Await.until("the loop device is free", () -> !isInUse(device, use));
   }
 
