@@ -27,7 +27,7 @@ class HabitsHuntTest {
 
   @Test
   void findsAWriteThatIsBufferedForAFullSet() {
-    FULL.from(46)
+    FULL.from(1235)
         .showing("whose writes have succeeded")
         .assertFind(
             Patch.of(

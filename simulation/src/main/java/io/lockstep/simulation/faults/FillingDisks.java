@@ -1,10 +1,14 @@
 package io.lockstep.simulation.faults;
 
 import io.lockstep.simulation.cluster.StorageNode;
+import io.lockstep.simulation.disk.InlineRow;
+import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
 import io.lockstep.simulation.world.VirtualTime;
+import io.lockstep.wire.Convert;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 
@@ -55,8 +59,18 @@ public final class FillingDisks implements Part {
   private void leave(List<StorageNode> nodes, long bytes) {
     for (StorageNode node : nodes) {
       run.cluster().time().note(node.host().name(), "its disk has " + bytes + " bytes left");
-      node.disk().leaveBytes(bytes);
+      node.disk().leaveBytes(bytes + promisedBytes(node.disk()));
     }
+  }
+
+  /** A daemon counts the future files of its inline objects as taken, beside its reserve (P35). */
+  private static long promisedBytes(SimDisk disk) {
+    return disk.rowKeys()
+        .filter(key -> InlineRow.objectOf(key).isPresent())
+        .map(disk::row)
+        .filter(Objects::nonNull)
+        .mapToLong(row -> Convert.wholeBlocks(InlineRow.bytes(row).length))
+        .sum();
   }
 
   private void makeRoom() {

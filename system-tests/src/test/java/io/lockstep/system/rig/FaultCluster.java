@@ -74,7 +74,8 @@ public final class FaultCluster implements AutoCloseable {
 
   /** The same with only the first mounts. */
   public static FaultCluster start(int mountCount) throws Exception {
-    return start(mountCount, 256L << 20);
+    // On a smaller disk, the mounts would buffer no writes (P45).
+    return start(mountCount, 2L << 30);
   }
 
   /** The same with disks of this size. */
