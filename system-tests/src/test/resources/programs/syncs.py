@@ -8,6 +8,7 @@ The scenes `handover` and `killed` kill the mount's process, so they come last.
 import ctypes
 import errno
 import os
+import re
 import signal
 import sys
 import time
@@ -98,6 +99,9 @@ def outage():
         size = os.lseek(fd, 0, os.SEEK_CUR)
     os.fsync(fd)
     assert os.fstat(fd).st_size == size
+    if tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) < (6, 12):
+        # Such a kernel may also keep the error in the superblock, where the mount cannot take it back.
+        begin(syncfs).result(HANG_S)
     assert begin(syncfs).result(HANG_S) == 0, "the outage is over, but its error is not"
 
 
