@@ -36,11 +36,13 @@ try:
 finally:
     os.kill(suspended, signal.SIGCONT)
 
-try:
-    os.fsync(os.open(here, os.O_RDONLY))
-    sys.exit("the lost name is not reported")
-except OSError as error:
-    assert error.errno == errno.EIO
+# The mount reports once that the name is not that of its own file.
+for report in (lambda: os.fsync(os.open(here, os.O_RDONLY)), (here / "taken").read_text):
+    try:
+        report()
+        sys.exit("the lost name is not reported")
+    except OSError as error:
+        assert error.errno == errno.EIO
 
 for folder in (here, there):
     assert (folder / "free").read_text() == "free"
