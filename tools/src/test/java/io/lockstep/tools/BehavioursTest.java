@@ -131,7 +131,7 @@ class BehavioursTest {
     for (int i = 1; i <= 16; i++) {
       expected.add("I" + i);
     }
-    for (int i = 1; i <= 60; i++) {
+    for (int i = 1; i <= 61; i++) {
       expected.add("P" + i);
     }
     assertThat(rules).containsExactlyInAnyOrderElementsOf(expected);
