@@ -30,7 +30,7 @@ class SqliteFilesTest {
   @Test
   void onlyTheFilesOfADatabaseAreShared() {
     files.onLock(lock(OTHER, 1, 0, 510), LOCK_READ);
-    files.onFoundBeside(INDEX, OTHER, Role.LOG, () -> true);
+    files.onFoundBeside(/* other= */ INDEX, /* inode= */ OTHER, Role.LOG, () -> true);
     files.onFoundBeside(DATABASE, OTHER, Role.INDEX, () -> false);
 
     assertThat(files.tryShare(OTHER, false)).isFalse();
