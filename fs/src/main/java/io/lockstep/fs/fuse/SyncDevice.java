@@ -32,9 +32,7 @@ import ru.serce.jnrfuse.ErrorCodes;
  *                         answers when {@link SyncRounds} has synced the mount
  * </pre>
  *
- * <p>When a change is answered, the block is dirty, or the round for its WRITE has not begun. The
- * block is written only while it is clean, because the kernel may lock a dirty one until the last
- * WRITE is answered.
+ * <p>When a change is answered, the block is dirty, or the round for its WRITE has not begun.
  *
  * <p>Nothing must wait for a killed process. An ending process releases its descriptors from the
  * highest to the lowest, and mounts that these hold afterwards. So the file's connection has a
@@ -42,18 +40,17 @@ import ru.serce.jnrfuse.ErrorCodes;
  * mount namespace open, whose end would otherwise unmount while the connections still exist.
  *
  * <pre>
- *   notes   descriptor of the device 4, of the connection 4 | number of the last WRITE 8 |
- *           that number plus one, once the block is dirty again 8 | the unanswered request
+ *   notes   descriptor of the device 4, of the connection 4 | those of {@link DirtyBlock} |
+ *           the unanswered request
  * </pre>
  *
- * <p>Internal. Runs on a thread of its own. The notes about the block are guarded by its own lock.
+ * <p>Internal. Runs on a thread of its own.
  */
 public final class SyncDevice implements AutoCloseable {
   private static final int LOOP = 0;
   private static final int CONNECTION = 4;
-  private static final int WRITTEN = 8;
-  private static final int DIRTIED = 16;
-  private static final int REQUEST = 24;
+  private static final int BLOCK = 8;
+  private static final int REQUEST = BLOCK + DirtyBlock.NOTES_BYTES;
 
   /** The size of the memory in which a successor finds all that it needs (P17). */
   public static final int NOTES_BYTES = REQUEST + SyncFile.REQUEST_BYTES;
@@ -66,19 +63,17 @@ public final class SyncDevice implements AutoCloseable {
   /** By then the mount has synced on its own, so that a round asks nothing of the cluster. */
   private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(3);
 
-  private final ByteBuffer notes;
   private final KernelRequest request;
   private final LoopDevice loop;
+  private final DirtyBlock block;
   private final SyncFile file;
   private final SyncRounds rounds;
   private final int mountDevice;
   private final int namespace = C.open("/proc/self/ns/mnt", O_CLOEXEC);
   private final int wakeUp = C.eventfd(0, O_CLOEXEC);
   private final Thread thread = DaemonThreads.unstarted("sync-device", this::serve);
-  private final Object lock = new Object();
 
   private volatile long changedNs = System.nanoTime();
-  private volatile boolean closing;
 
   // Confined to the thread.
   private long cleanedAfterNs;
@@ -86,9 +81,9 @@ public final class SyncDevice implements AutoCloseable {
 
   private SyncDevice(int mountDevice, ByteBuffer notes) {
     this.mountDevice = mountDevice;
-    this.notes = notes;
     this.request = new KernelRequest(notes.slice(REQUEST, SyncFile.REQUEST_BYTES));
     this.loop = new LoopDevice(notes.getInt(LOOP));
+    this.block = new DirtyBlock(notes.slice(BLOCK, DirtyBlock.NOTES_BYTES), loop::dirty);
     this.file = new SyncFile(new FuseDevice(notes.getInt(CONNECTION)));
     this.rounds = new SyncRounds(SystemClock.INSTANCE::nowNs, Waits.PARK, this::isMounted);
   }
@@ -160,31 +155,11 @@ public final class SyncDevice implements AutoCloseable {
   /** By any thread, after the mount has accepted a change, and before it answers. */
   void onChanged() {
     changedNs = System.nanoTime();
-    dirty();
-  }
-
-  /** Writes under the lock, since a second write could wait for the cluster. This one cannot. */
-  private void dirty() {
-    synchronized (lock) {
-      if (!isDirty() && !closing) {
-        try {
-          loop.dirty();
-          notes.putLong(DIRTIED, notes.getLong(WRITTEN) + 1);
-        } catch (IOException e) {
-          LOG.error("sync(2) does not wait for the last change: {}", e.getMessage());
-        }
-      }
-    }
-  }
-
-  private boolean isDirty() {
-    synchronized (lock) {
-      return notes.getLong(DIRTIED) == notes.getLong(WRITTEN) + 1;
-    }
+    block.dirty();
   }
 
   private boolean isMounted() {
-    return !closing && FuseControl.isConnected(mountDevice);
+    return !block.isClosed() && FuseControl.isConnected(mountDevice);
   }
 
   private void serve() {
@@ -194,8 +169,8 @@ public final class SyncDevice implements AutoCloseable {
         answer();
         request.bytes().putInt(0, 0);
       }
-      boolean ending = closing;
-      boolean last = ending && !isDirty();
+      boolean ending = block.isClosed();
+      boolean last = ending && !block.isDirty();
       maybeClean(ending);
       // struct pollfd: descriptor 4 | events 2 | returned events 2
       int[] watched = {file.kernel().descriptor(), POLLIN, wakeUp, POLLIN};
@@ -228,14 +203,12 @@ public final class SyncDevice implements AutoCloseable {
   }
 
   private boolean trySync() {
-    synchronized (lock) {
-      notes.putLong(WRITTEN, request.unique());
-    }
+    block.onWrite(request.unique());
     Verdict verdict = rounds.run();
     hasFailed |= verdict == Verdict.FAILED;
     if (verdict != Verdict.DURABLE) {
       // The next sync must not find a clean block.
-      dirty();
+      block.dirtyBeforeAnswer();
     } else if (!hasFailed) {
       // An outage that is over is no error, but a loss is one until a program has heard of it.
       loop.takeError();
@@ -246,9 +219,7 @@ public final class SyncDevice implements AutoCloseable {
   /** Answers for the last dirty block, which takes a few seconds at most. To be called once. */
   @Override
   public void close() {
-    synchronized (lock) {
-      closing = true;
-    }
+    block.close();
     C.eventfd_write(wakeUp, 1);
     try {
       if (thread.isAlive() && !thread.join(Duration.ofNanos(2 * SyncRounds.UNMOUNTED_NS))) {
