@@ -21,11 +21,6 @@ import java.nio.ByteBuffer;
  * <p>Immutable.
  */
 final class FlagOperations {
-  private static final int GETFLAGS = 0x80086601;
-  private static final int SETFLAGS = 0x40086602;
-  private static final int FSGETXATTR = 0x801c581f;
-  private static final int FSSETXATTR = 0x401c5820;
-
   /** An fsxattr has both flags one bit lower. */
   private static final int FSXATTR_SHIFT = 1;
 
@@ -39,18 +34,10 @@ final class FlagOperations {
     this.caches = caches;
   }
 
-  static boolean isGet(int command) {
-    return command == GETFLAGS || command == FSGETXATTR;
-  }
-
-  static boolean isSet(int command) {
-    return command == SETFLAGS || command == FSSETXATTR;
-  }
-
   /** Puts the answer into the request's data, and returns its size. */
   int get(FuseRequest request) throws Outcome {
     int bits = vfs.attributes(caches.inode(request.node())).getFlags();
-    int shown = request.ioctlCommand() == GETFLAGS ? bits : bits >> FSXATTR_SHIFT;
+    int shown = request.ioctlCommand() == KernelRequest.GETFLAGS ? bits : bits >> FSXATTR_SHIFT;
     return emptyAnswer(request).putInt(HEADER_BYTES, shown).position();
   }
 
@@ -74,7 +61,7 @@ final class FlagOperations {
   }
 
   private static InodeFlags decode(FuseRequest request) throws Outcome {
-    if (request.ioctlCommand() == SETFLAGS) {
+    if (request.ioctlCommand() == KernelRequest.SETFLAGS) {
       return new InodeFlags(request.ioctlWord(0));
     }
     if ((request.ioctlWord(1) | request.ioctlWord(3) | request.ioctlWord(4)) != 0) {

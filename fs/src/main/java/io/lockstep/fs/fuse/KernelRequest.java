@@ -91,6 +91,12 @@ public class KernelRequest {
   static final int TMPFILE = 51;
   static final int STATX = 52;
 
+  // The commands of ioctl(2) for the flags of chattr.
+  static final int GETFLAGS = 0x80086601;
+  static final int SETFLAGS = 0x40086602;
+  private static final int FSGETXATTR = 0x801c581f;
+  private static final int FSSETXATTR = 0x401c5820;
+
   private static final int BODY = 40;
 
   private static final int SETATTR_HANDLE = 1 << 6;
@@ -177,13 +183,21 @@ public class KernelRequest {
     return needsAnswer() && opcode() != RELEASE && opcode() != RELEASEDIR;
   }
 
+  boolean getsFlags() {
+    return opcode() == IOCTL && (ioctlCommand() == GETFLAGS || ioctlCommand() == FSGETXATTR);
+  }
+
+  boolean setsFlags() {
+    return opcode() == IOCTL && (ioctlCommand() == SETFLAGS || ioctlCommand() == FSSETXATTR);
+  }
+
   /** Whether it may change the volume, other than by an access time. */
   boolean isChange() {
     return switch (opcode()) {
       case WRITE, FALLOCATE, SETATTR, SETXATTR, REMOVEXATTR -> true;
       case CREATE, TMPFILE, MKNOD, MKDIR, SYMLINK, LINK, RENAME, RENAME2, UNLINK, RMDIR -> true;
       case OPEN -> truncates();
-      case IOCTL -> FlagOperations.isSet(ioctlCommand());
+      case IOCTL -> setsFlags();
       default -> false;
     };
   }

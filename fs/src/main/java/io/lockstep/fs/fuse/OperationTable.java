@@ -66,9 +66,9 @@ final class OperationTable {
       to.frame.serve(rows[opcode].kind, rows[opcode].operation);
     } else if (opcode == KernelRequest.SETLK || opcode == KernelRequest.SETLKW) {
       to.frame.serve(request.isFlock() ? Kind.FLOCK : Kind.SETLK, to.locks::setlk);
-    } else if (opcode == KernelRequest.IOCTL && FlagOperations.isGet(request.ioctlCommand())) {
+    } else if (request.getsFlags()) {
       to.frame.serve(Kind.GETXATTR, (t, in) -> t.replyData(to.flags.get(in)));
-    } else if (opcode == KernelRequest.IOCTL && FlagOperations.isSet(request.ioctlCommand())) {
+    } else if (request.setsFlags()) {
       to.frame.serve(Kind.SETXATTR, (t, in) -> t.replyData(to.flags.set(in)));
     } else {
       return false;

@@ -22,9 +22,6 @@ public final class KernelPages {
   private static final long FIRST_NS = TimeUnit.SECONDS.toNanos(1);
   private static final long ROUND_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
-  /** How long a recall waits for stores through mappings. lockd ends the session after 60 s. */
-  static final long STORES_MAX_NS = TimeUnit.SECONDS.toNanos(30);
-
   private final MountSession session;
   private final CoherenceRules rules;
   private final long inode;
@@ -207,7 +204,9 @@ public final class KernelPages {
   private void endRound(long servedBefore) {
     boolean busy = gate.hasReads() || stores.isWritingBack();
     boolean quiet = !busy && served() == servedBefore;
-    if (quiet || !storable.canBeFetched() || session.nowNs() - firstBegunNs >= STORES_MAX_NS) {
+    if (quiet
+        || !storable.canBeFetched()
+        || session.nowNs() - firstBegunNs >= ReadGate.STORES_MAX_NS) {
       endFirst();
     } else {
       gate.prolong();

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Internal. Confined to the replication agent, but for {@link #pass} and {@link #leave}.
  */
 public final class ReadGate {
+  /** How long a recall waits for stores through mappings. lockd ends the session after 60 s. */
+  static final long STORES_MAX_NS = TimeUnit.SECONDS.toNanos(30);
+
   /** A release that waits for absent members must not keep programs from reading. */
   private static final long CLOSED_MAX_NS = TimeUnit.SECONDS.toNanos(2);
 
@@ -102,7 +105,7 @@ public final class ReadGate {
       uncount();
       Range read = new Range(offset, offset + length);
       waiters.addRead(read, read);
-      session.waits().await(awaited, KernelPages.STORES_MAX_NS + 2 * CLOSED_MAX_NS);
+      session.waits().await(awaited, STORES_MAX_NS + 2 * CLOSED_MAX_NS);
       waiters.remove(read);
       passed.incrementAndGet();
     }
