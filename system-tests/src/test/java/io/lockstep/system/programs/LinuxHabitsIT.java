@@ -33,6 +33,7 @@ class LinuxHabitsIT extends ClusterCase {
   private static KeptMount kept;
   private static Path other;
   private static int scenes;
+  private static int kills;
 
   @BeforeAll
   static void start() throws Exception {
@@ -46,6 +47,10 @@ class LinuxHabitsIT extends ClusterCase {
 
   /** With {@code handover}, the first mount's process is killed in the middle of the scene. */
   private static String play(String scene, Object argument, boolean handover) throws Exception {
+    if (handover && ++kills > KeptMount.KILLS_IN_A_ROW) {
+      kept.upgrade(() -> () -> true);
+      kills = 1;
+    }
     String directory = scene + ++scenes;
     String kill = handover ? "MEANWHILE='kill -9 " + cluster.process(KEPT).pid() + "' " : "";
     String namespace = scene.equals("bound") ? "unshare --mount " : "";
