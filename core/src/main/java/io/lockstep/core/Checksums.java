@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
-/** Computes checksums. Internal. Immutable. */
+/** Computes checksums. Immutable. */
 public final class Checksums {
   /** That of CRC-32C. In all polynomials here, the highest bit is the coefficient of x^0. */
   private static final int POLYNOMIAL = 0x82f63b78;
@@ -63,7 +63,6 @@ public final class Checksums {
     }
   }
 
-  /** Internal. */
   public static boolean areZeros(byte[] bytes) {
     int last = bytes.length - 1;
     return last < 0 || (bytes[0] == 0 && Arrays.equals(bytes, 0, last, bytes, 1, last + 1));

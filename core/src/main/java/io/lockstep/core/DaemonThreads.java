@@ -1,6 +1,6 @@
 package io.lockstep.core;
 
-/** Makes threads that do not keep the process alive. Internal. Immutable. */
+/** Makes threads that do not keep the process alive. Immutable. */
 public final class DaemonThreads {
   private DaemonThreads() {}
 

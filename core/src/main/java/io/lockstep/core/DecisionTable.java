@@ -11,7 +11,7 @@ import java.util.Set;
  * A decision with many inputs, read from text. The first line names the columns, and each other
  * line ends with its verdict. In a cell, {@code *} is any value, {@code a,b} is one of these, and
  * {@code !a,b} is any other. Each combination has exactly one row, so their order does not matter.
- * The verdict {@code IMPOSSIBLE} marks a combination that cannot occur. Internal. Immutable.
+ * The verdict {@code IMPOSSIBLE} marks a combination that cannot occur. Immutable.
  *
  * @param columns the values of each column
  */

@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 /**
  * Gives a user's program a deadline, at which it is killed with all its children, even if this
  * process has died. timeout(1) makes a process group, but that of the Rust coreutils sends SIGKILL
- * only to its child. So a shell between them kills the group. Internal. Immutable.
+ * only to its child. So a shell between them kills the group. Immutable.
  */
 public final class GroupTimeout {
   /** A shell runs a trap only while it waits for a background job, which gets no input unasked. */

@@ -76,7 +76,7 @@ public final class Limits {
   /** Unit of checksums, of heal and of compare. */
   public static final int BLOCK_BYTES = 4096;
 
-  /** Internal. Copies of a file at two sites are compared by a SHA-256 of so many bytes. */
+  /** Copies of a file at two sites are compared by a SHA-256 of so many bytes. */
   public static final int DIGEST_BYTES = 1 << 20;
 
   /** Members of one replica set. */

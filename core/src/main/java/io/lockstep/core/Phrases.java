@@ -2,7 +2,7 @@ package io.lockstep.core;
 
 import java.util.List;
 
-/** Formats durations and lists for people. Internal. Immutable. */
+/** Formats durations and lists for people. Immutable. */
 public final class Phrases {
   private static final int NAMED_MAX = 5;
 

@@ -4,7 +4,7 @@ package io.lockstep.core;
  * The decisions of mounts, lockd, the master and members that keep I15: a file without a dirty mark
  * has the length of its objects as its size. They stand together because each relies on the others.
  * Production uses {@link #PRODUCTION}; tests and {@code lockstep explore sizes} change one at a
- * time. Internal. Immutable.
+ * time. Immutable.
  */
 public class SizeRules {
   public static final SizeRules PRODUCTION = new SizeRules();

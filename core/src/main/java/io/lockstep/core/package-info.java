@@ -3,7 +3,5 @@
  * clock, agents, durable files, checks.
  *
  * <p>Most of them are immutable. The others say in their last sentence what guards their state.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.core;

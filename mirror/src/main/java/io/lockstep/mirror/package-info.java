@@ -5,7 +5,5 @@
  * <p>One thread for each volume walks the changes and owns the position. It hands the work on
  * single files to a {@code TaskGroup} of threads. All of them block through {@code Threads}, so the
  * simulator runs the same code.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.mirror;

@@ -3,7 +3,5 @@
  * {@link io.lockstep.simulation.Simulation} is one run. In a hunt, {@code Swarm} draws a {@code
  * Recipe} for each seed. {@code Assembly} turns a recipe into workloads, faults and checkers.
  * Within a run, only one thread runs at a time.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.simulation;

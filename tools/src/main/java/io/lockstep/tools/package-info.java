@@ -1,6 +1,2 @@
-/**
- * The programs that users run: the command line, the processes of a cluster, the quickstart.
- *
- * <p>Released: other programs may use what a release has offered here.
- */
+/** The programs that users run: the command line, the processes of a cluster, the quickstart. */
 package io.lockstep.tools;

@@ -4,7 +4,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.wire.message.Reply;
 
-/** Adds to an answer the time of day at which it is sent (P27). Internal. Immutable. */
+/** Adds to an answer the time of day at which it is sent (P27). Immutable. */
 public record DatedResponder(Responder responder, Clock clock) implements Responder {
   @Override
   public void reply(Reply reply, Payload payload) {

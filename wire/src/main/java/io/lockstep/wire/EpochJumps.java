@@ -2,7 +2,7 @@ package io.lockstep.wire;
 
 /**
  * A restore or a fallback makes the epoch of a set jump, so that a replica can tell that it has
- * missed one (P31). Internal. Immutable.
+ * missed one (P31). Immutable.
  */
 public final class EpochJumps {
   /** The least distance from the newest epoch that the master knows. */

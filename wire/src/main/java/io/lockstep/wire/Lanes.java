@@ -1,9 +1,9 @@
 package io.lockstep.wire;
 
 /**
- * Internal. A mount may have several connections to one storage daemon, so that small calls can
- * pass a stream. Each is a <i>lane</i>, which {@link Peer#lane} gives. Calls keep their order only
- * within a lane.
+ * A mount may have several connections to one storage daemon, so that small calls can pass a
+ * stream. Each is a <i>lane</i>, which {@link Peer#lane} gives. Calls keep their order only within
+ * a lane.
  */
 public final class Lanes {
   public static final int COUNT = 4;

@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 /**
  * Writes the name of a file as text that is safe to show, and that can be typed back. Bytes that
  * are no UTF-8, and characters that a terminal or browser would obey, become {@code \xNN}.
- * Internal. Immutable.
+ * Immutable.
  */
 public final class NameText {
   private static final HexFormat ESCAPES = HexFormat.of().withPrefix("\\x");

@@ -4,7 +4,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.concurrent.CompletableFuture;
 
-/** Internal. Asks a handler of this process, without a connection. Immutable. */
+/** Asks a handler of this process, without a connection. Immutable. */
 public final class OwnCalls {
   private OwnCalls() {}
 

@@ -25,28 +25,28 @@ public interface Peer {
     return false;
   }
 
-  /** Internal. The same process through one of the {@link Lanes}. */
+  /** The same process through one of the {@link Lanes}. */
   default Peer lane(int lane) {
     return this;
   }
 
-  /** Internal. Whether it is connected. If not, it begins to connect. */
+  /** Whether it is connected. If not, it begins to connect. */
   default boolean tryOpen() {
     return true;
   }
 
   /**
-   * Internal. If the peer has said that the calls of this lane wait for other clients: the time
-   * since it has made progress, as far as it has said (P46). Otherwise {@link Long#MAX_VALUE}.
+   * If the peer has said that the calls of this lane wait for other clients: the time since it has
+   * made progress, as far as it has said (P46). Otherwise {@link Long#MAX_VALUE}.
    */
   default long sinceBusyNs() {
     return Long.MAX_VALUE;
   }
 
   /**
-   * Internal. Lets the calling thread do the transport's work for the lane {@link Lanes#LENT}: it
-   * runs {@code calls}, and then receives replies until {@code answered} is done or the time is
-   * over. Returns false if it has done nothing, because that lane is not ready yet or is in use.
+   * Lets the calling thread do the transport's work for the lane {@link Lanes#LENT}: it runs {@code
+   * calls}, and then receives replies until {@code answered} is done or the time is over. Returns
+   * false if it has done nothing, because that lane is not ready yet or is in use.
    */
   default boolean tryServeHere(Runnable calls, Future<?> answered, long timeoutNs) {
     return false;

@@ -2,7 +2,7 @@ package io.lockstep.wire;
 
 import java.util.UUID;
 
-/** A handler in front of another one, to which it leaves the news about connections. Internal. */
+/** A handler in front of another one, to which it leaves the news about connections. */
 public interface RequestFilter extends RequestHandler {
   RequestHandler next();
 

@@ -25,17 +25,17 @@ public interface Responder {
   }
 
   /**
-   * Internal. Leaves this request and all later ones of its connection unanswered and not executed,
-   * and closes the connection once the earlier ones are answered. The sender can then repeat them
-   * in their order. Must be called before {@link RequestHandler#onRequest} returns.
+   * Leaves this request and all later ones of its connection unanswered and not executed, and
+   * closes the connection once the earlier ones are answered. The sender can then repeat them in
+   * their order. Must be called before {@link RequestHandler#onRequest} returns.
    */
   default void hangUp() {
     fail(ErrorCode.DISCONNECTED, "the server has hung up");
   }
 
   /**
-   * Internal. Returns a responder for the same sender whose answer goes to {@code onReply}, which
-   * owns its payload.
+   * Returns a responder for the same sender whose answer goes to {@code onReply}, which owns its
+   * payload.
    */
   default Responder through(BiConsumer<Reply, Payload> onReply) {
     return new Responder() {

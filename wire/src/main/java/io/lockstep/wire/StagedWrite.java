@@ -5,8 +5,8 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.WriteStaged;
 
 /**
- * Internal. What mounts and storage daemons must agree on for a write whose bytes have travelled
- * ahead of it (P44). Immutable.
+ * What mounts and storage daemons must agree on for a write whose bytes have travelled ahead of it
+ * (P44). Immutable.
  */
 public final class StagedWrite {
   /** A daemon keeps the bytes of so many writes for one mount, and a mount stages no more there. */

@@ -2,7 +2,5 @@
  * The interfaces through which processes exchange messages. Netty carries the messages in
  * production ({@code wire.netty}), direct calls carry them inside one process, and the simulator's
  * network carries them in tests. This package has no threads.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.wire;

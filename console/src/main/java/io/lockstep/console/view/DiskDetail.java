@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One disk, with its replicas. Internal. Immutable.
+ * One disk, with its replicas. Immutable.
  *
  * @param directory empty if the leader has not heard it
  * @param error the last one in this run of its daemon, or why that is down; or empty

@@ -1,6 +1,2 @@
-/**
- * Marks that show which rare branches the simulator reaches. Any thread may use them.
- *
- * <p>Internal: other programs must not use this package.
- */
+/** Marks that show which rare branches the simulator reaches. Any thread may use them. */
 package io.lockstep.core.coverage;

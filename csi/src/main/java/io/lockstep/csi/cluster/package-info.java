@@ -1,6 +1,2 @@
-/**
- * How the driver reaches its cluster. Each call has a connection of its own.
- *
- * <p>Internal: other programs must not use this package.
- */
+/** How the driver reaches its cluster. Each call has a connection of its own. */
 package io.lockstep.csi.cluster;

@@ -1,6 +1,2 @@
-/**
- * Makes and deletes volumes and snapshots. All state is in the masters' log.
- *
- * <p>Internal: other programs must not use this package.
- */
+/** Makes and deletes volumes and snapshots. All state is in the masters' log. */
 package io.lockstep.csi.controller;

@@ -2,7 +2,5 @@
  * Mounts each volume once on a node (<i>stages</i> it), and binds that mount into pods
  * (<i>publishes</i> it). The mount table says what is mounted. Only child processes, with
  * deadlines, touch a mount, and nothing here deletes a tree.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.csi.node;

@@ -1,6 +1,2 @@
-/**
- * Serves gRPC on Unix sockets, and gives failures the codes of the CSI specification.
- *
- * <p>Internal: other programs must not use this package.
- */
+/** Serves gRPC on Unix sockets, and gives failures the codes of the CSI specification. */
 package io.lockstep.csi.rpc;

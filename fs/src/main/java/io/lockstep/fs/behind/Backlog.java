@@ -61,8 +61,8 @@ public final class Backlog {
   }
 
   /**
-   * Internal. Fails a call that has waited behind these batches, if the master would have skipped
-   * it as one of them (P32).
+   * Fails a call that has waited behind these batches, if the master would have skipped it as one
+   * of them (P32).
    *
    * @param removes whether the call would take the name from a file
    */
@@ -75,7 +75,7 @@ public final class Backlog {
     }
   }
 
-  /** Internal. Fails a waiting call that destroys data, of which a dropped file may be the copy. */
+  /** Fails a waiting call that destroys data, of which a dropped file may be the copy. */
   public void checkNoneDropped() throws Outcome {
     failIfSkipped(ApplyChanges.Change::hasCreateInode);
   }

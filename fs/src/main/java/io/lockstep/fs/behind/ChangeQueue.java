@@ -433,8 +433,8 @@ public final class ChangeQueue {
   }
 
   /**
-   * Internal. Fails a removal just after a late creation was dropped (P32). That may have been the
-   * copy of this file, and the program has waited through the outage in the lookup before its call.
+   * Fails a removal just after a late creation was dropped (P32). That may have been the copy of
+   * this file, and the program has waited through the outage in the lookup before its call.
    */
   public void checkMayRemove() throws Outcome {
     if (keepsFilesUntilNs - nowNs() > 0) {
@@ -546,7 +546,7 @@ public final class ChangeQueue {
 
   // ---- an heir (P32), on the agent
 
-  /** Internal. The batches wait for an heir. No change joins them: its directory may be taken. */
+  /** The batches wait for an heir. No change joins them: its directory may be taken. */
   public void onSessionExpired() {
     lock.lock();
     try {
@@ -557,7 +557,7 @@ public final class ChangeQueue {
     }
   }
 
-  /** Internal. When the oldest change was accepted that the master may lack. */
+  /** When the oldest change was accepted that the master may lack. */
   public OptionalLong oldestChangeNs() {
     lock.lock();
     try {
@@ -570,7 +570,7 @@ public final class ChangeQueue {
     }
   }
 
-  /** Internal. The heir sends the batches, or else they are lost. */
+  /** The heir sends the batches, or else they are lost. */
   public void onInherited(boolean keepsChanges) {
     heir = true;
     if (!keepsChanges) {
@@ -630,7 +630,7 @@ public final class ChangeQueue {
     return !inodes.isEmpty();
   }
 
-  /** Internal. Whether all changes and closed files are sent or lost. Hurries nothing. */
+  /** Whether all changes and closed files are sent or lost. Hurries nothing. */
   public boolean isDrained() {
     CompletableFuture<Boolean> changes;
     lock.lock();
@@ -647,7 +647,7 @@ public final class ChangeQueue {
     return losses.isAnyUnheard() || hasUnsent();
   }
 
-  /** Internal. Whether changes, or the bytes of closed files, are unsent. Hurries them. */
+  /** Whether changes, or the bytes of closed files, are unsent. Hurries them. */
   public boolean hasUnsent() {
     return !beforeRequest(false).isDone() || !allStored().isDone();
   }

@@ -53,7 +53,7 @@ public final class UnreportedLosses {
     add(directory, EnumSet.of(Occasion.FSYNC));
   }
 
-  /** Internal. Sets who takes over an inode that no fsync has reported when it no longer fits. */
+  /** Sets who takes over an inode that no fsync has reported when it no longer fits. */
   public void onOverflow(LongConsumer listener) {
     overflow = listener;
   }
@@ -97,7 +97,7 @@ public final class UnreportedLosses {
     }
   }
 
-  /** Internal. The inodes that have a loss to report on this occasion, the oldest first. */
+  /** The inodes that have a loss to report on this occasion, the oldest first. */
   public List<Long> dueAt(Occasion occasion) {
     lock.lock();
     try {
@@ -110,7 +110,7 @@ public final class UnreportedLosses {
     }
   }
 
-  /** Internal. Takes over a result of {@link #dueAt} from an earlier process (P17). */
+  /** Takes over a result of {@link #dueAt} from an earlier process (P17). */
   public void inherit(long inode, Occasion occasion) {
     lock.lock();
     try {

@@ -3,7 +3,5 @@
  * wait for the master, and closed files whose bytes wait for the members. {@code
  * fs.vfs.WriteBehind} decides which changes come here. Callers' threads add; the agent of the mount
  * sends.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.fs.behind;

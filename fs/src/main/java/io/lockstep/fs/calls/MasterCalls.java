@@ -59,7 +59,7 @@ public final class MasterCalls {
     return askNow(request);
   }
 
-  /** Internal. The changes that this mount has answered, and the master may lack. */
+  /** The changes that this mount has answered, and the master may lack. */
   public Backlog backlog() {
     return queue == null ? Backlog.NONE : queue.backlog();
   }

@@ -1,7 +1,5 @@
 /**
  * How an operation of the vfs calls the master and waits, all within one deadline (I10). Runs on
  * the thread of the operation.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.fs.calls;

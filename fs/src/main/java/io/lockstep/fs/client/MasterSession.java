@@ -166,7 +166,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     return client;
   }
 
-  /** Internal. Where masters may be. Those that have joined since the start come first. */
+  /** Where masters may be. Those that have joined since the start come first. */
   public List<String> masters() {
     return Stream.concat(
             current.masters().stream().filter(each -> !masters.contains(each)), masters.stream())

@@ -183,7 +183,7 @@ public final class MountClient {
     return files;
   }
 
-  /** Internal. Compares the snapshots of the volume. Call this after {@link #serve}. */
+  /** Compares the snapshots of the volume. Call this after {@link #serve}. */
   public SnapshotChanges changes() {
     MasterCalls master = new MasterCalls(session, session.threads, times.operationNs(), null);
     return new SnapshotChanges(master, files.objects(), new ReadDigests(vfs));
@@ -206,7 +206,7 @@ public final class MountClient {
     return waiting().map(calls -> calls.message(vfs.clock().nowNs()));
   }
 
-  /** Internal. The first files whose lost writes no fsync has reported. */
+  /** The first files whose lost writes no fsync has reported. */
   public List<LostFile> describeLostFiles() {
     return lostFiles.describe();
   }

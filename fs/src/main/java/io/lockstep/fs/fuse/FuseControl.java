@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Aborts connections to the kernel, through the filesystem fusectl. Containers and machines without
  * systemd do not mount that. There, root gets a mount of it that is attached to no directory: no
- * mount table shows it, and it ends with this process. Internal. Immutable.
+ * mount table shows it, and it ends with this process. Immutable.
  */
 public final class FuseControl {
   private static final Logger LOG = LoggerFactory.getLogger(FuseControl.class);

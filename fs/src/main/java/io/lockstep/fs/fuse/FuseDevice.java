@@ -18,7 +18,7 @@ import ru.serce.jnrfuse.ErrorCodes;
  *   fuse_notify_inval_inode_out node 8 | offset 8 | length 8
  * </pre>
  *
- * <p>Internal. Immutable.
+ * <p>Immutable.
  */
 public record FuseDevice(int descriptor) {
   private static final Logger LOG = LoggerFactory.getLogger(FuseDevice.class);

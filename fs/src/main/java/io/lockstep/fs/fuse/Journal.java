@@ -66,7 +66,7 @@ public interface Journal extends KernelWrites.Notes, HeldNodes.Notes {
     };
   }
 
-  /** Internal. The memory for the {@link SyncDevice} of a new mount. */
+  /** The memory for the {@link SyncDevice} of a new mount. */
   default ByteBuffer syncNotes() {
     return ByteBuffer.allocateDirect(SyncDevice.NOTES_BYTES);
   }
@@ -78,7 +78,7 @@ public interface Journal extends KernelWrites.Notes, HeldNodes.Notes {
 
   default void onOpened(long handle) throws Outcome {}
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   default void onLockHolder(long handle, LockHolder holder) {}
 
   default void onDirectoryOpened(long handle, long inode) {}

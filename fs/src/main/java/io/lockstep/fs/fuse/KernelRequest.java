@@ -14,7 +14,7 @@ import java.nio.ByteOrder;
 import java.util.function.LongConsumer;
 
 /**
- * Reads a request of the kernel in place. No other class knows where its fields are. Internal.
+ * Reads a request of the kernel in place. No other class knows where its fields are.
  *
  * <pre>
  *   fuse_in_header    length 4 | opcode 4 | unique 8 | node 8 | uid 4 | gid 4 | pid 4 | pad 4

@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * AbortHandle} again. That file never stands for another connection. This needs neither a record
  * nor the mount table. Only root finds the mounts of other users.
  *
- * <p>Internal. Immutable.
+ * <p>Immutable.
  *
  * @param directory the mount point, as the process saw it
  * @param abortFile the descriptor in {@code /proc}

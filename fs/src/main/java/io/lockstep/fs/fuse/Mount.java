@@ -165,7 +165,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
     FuseSystem.check(allowOther);
   }
 
-  /** Internal. Checks fusermount. A mount tries it anyway, since file capabilities also do. */
+  /** Checks fusermount. A mount tries it anyway, since file capabilities also do. */
   public static void checkFusermount() throws MountFailed {
     Optional<String> unfit = FuseSystem.unfitFusermount();
     if (unfit.isPresent()) {
@@ -173,7 +173,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
     }
   }
 
-  /** Internal. The size of the kernel's pages. */
+  /** The size of the kernel's pages. */
   public static long pageBytes() {
     return PageManager.getInstance().pageSize();
   }

@@ -7,7 +7,7 @@ import jnr.ffi.annotations.In;
 
 /**
  * Binds the functions of the C library that mount, unmount and use /dev/fuse. An address is a
- * {@code long}, and a name comes from {@link NativeText#of}. Internal: public only for jnr-ffi.
+ * {@code long}, and a name comes from {@link NativeText#of}. Public only for jnr-ffi.
  */
 public interface MountCalls {
   MountCalls C = LibraryLoader.create(MountCalls.class).failImmediately().load("c");

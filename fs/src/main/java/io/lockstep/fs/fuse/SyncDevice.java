@@ -44,7 +44,7 @@ import ru.serce.jnrfuse.ErrorCodes;
  *           the unanswered request
  * </pre>
  *
- * <p>Internal. Runs on a thread of its own.
+ * <p>Runs on a thread of its own.
  */
 public final class SyncDevice implements AutoCloseable {
   private static final int LOOP = 0;

@@ -17,7 +17,5 @@
  * io.lockstep.fs.fuse.LockOperations}). {@code fuse-invalidate-N} tell the kernel what to drop,
  * because that may wait for a request. {@code sync-device} and {@code sync-round} make sync(2) wait
  * ({@link io.lockstep.fs.fuse.SyncDevice}). None of them ever touches the mount point.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.fs.fuse;

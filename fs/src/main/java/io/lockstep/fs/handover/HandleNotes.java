@@ -7,9 +7,9 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * Internal. Keeps the open files of a mount for its successor (P17), where there is no kernel whose
- * requests could be kept, as in the simulator. The caller does what {@link Requests} and {@link
- * Watch} do in a real mount. Confined to the threads of one process of the mount.
+ * Keeps the open files of a mount for its successor (P17), where there is no kernel whose requests
+ * could be kept, as in the simulator. The caller does what {@link Requests} and {@link Watch} do in
+ * a real mount. Confined to the threads of one process of the mount.
  */
 public final class HandleNotes {
   private final EntryLog log;

@@ -168,7 +168,6 @@ public final class Handover implements AutoCloseable {
     return memory.root().get();
   }
 
-  /** Internal. */
   public ShortcutNotes shortcuts() {
     return shortcuts;
   }
@@ -188,8 +187,6 @@ public final class Handover implements AutoCloseable {
   }
 
   /**
-   * Internal.
-   *
    * @param finish hurries the post-ops before an upgrade, and returns whether all are done
    */
   public void restore(

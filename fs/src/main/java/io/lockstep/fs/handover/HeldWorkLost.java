@@ -3,8 +3,7 @@ package io.lockstep.fs.handover;
 import java.io.IOException;
 
 /**
- * A process has died with changes that only it knew, so programs must not go on (P17). Internal.
- * Immutable.
+ * A process has died with changes that only it knew, so programs must not go on (P17). Immutable.
  */
 public final class HeldWorkLost extends IOException {
   private static final long serialVersionUID = 1;

@@ -22,8 +22,7 @@ import org.jspecify.annotations.Nullable;
  *   end of the last loan 8 | whether anything is held 8 | {@link QueueNotes}
  * </pre>
  *
- * <p>Zeros, which an earlier release leaves, say that there is nothing. Internal. Guarded by its
- * own lock.
+ * <p>Zeros, which an earlier release leaves, say that there is nothing. Guarded by its own lock.
  */
 public final class ShortcutNotes implements Shortcuts {
   private static final int WORDS_BYTES = 2 * Long.BYTES;

@@ -15,7 +15,5 @@
  * <p>Threads: each {@code fuse-N} writes its own slot. {@code fuse-handover} notes which writes
  * have been sent, and gives way to an upgrade. {@code fuse-keeper-watch} replaces a keeper that was
  * killed. A successor takes over on its main thread.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.fs.handover;

@@ -10,7 +10,7 @@ import io.lockstep.wire.posix.Positions;
  * billion of the large ones are shifted down, and all others stay as they are. That needs no state,
  * so an offset is valid in every open and process, as is one that release 0.5 has given out.
  *
- * <p>Internal. Immutable.
+ * <p>Immutable.
  */
 public final class DirectoryOffsets {
   private static final long LOWEST = 1 << 20;

@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * forgets one that another mount has removed only when its memory is scarce, and the file's space
  * would stay in use. So the roots of bind mounts are searched for, after lookups.
  *
- * <p>Internal. Guarded by its concurrent set, but {@link #onTick} is confined to one thread.
+ * <p>Guarded by its concurrent set, but {@link #onTick} is confined to one thread.
  */
 public final class HeldNodes {
   /** Shorter than the time for which the master keeps a file without a name. */

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 /**
  * The PID namespace of this process. The kernel names callers and children, and takes signals, by
  * the numbers of that namespace. But /proc has the numbers of the namespace that mounted it, and
- * after {@code unshare --pid} they stand for other processes. Internal. Immutable.
+ * after {@code unshare --pid} they stand for other processes. Immutable.
  */
 public final class PidNamespace {
   /** The namespace in which Linux starts. It has this number on all machines. */

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 
 /**
  * Asks /proc how threads are related. It never reads {@code stat}, which waits for a process that
- * is closing its files in execve(2). Internal. Immutable.
+ * is closing its files in execve(2). Immutable.
  */
 public final class ProcessTree {
   private static final int GENERATIONS_MAX = 256;

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 
 /**
  * A descriptor of another program, as /proc shows it. No method sends a request to the descriptor's
- * filesystem. Internal. Immutable.
+ * filesystem. Immutable.
  *
  * @param mount the id of its mount in the mount table of that program
  */

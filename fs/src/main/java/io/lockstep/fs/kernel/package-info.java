@@ -73,7 +73,5 @@
  *
  * <p>Threads: everything but {@code LockOwnerKind} and the ticks of {@code HeldNodes} runs on the
  * {@code fuse-N} thread of the request.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.fs.kernel;

@@ -112,12 +112,12 @@ public final class FileLocks implements SessionEvents {
     abandoned.onLost(listener);
   }
 
-  /** Internal. Sets what finds the uid of a handle. Each uid gets a share of the locks. */
+  /** Sets what finds the uid of a handle. Each uid gets a share of the locks. */
   public void findUsersBy(LongToIntFunction finder) {
     userOf = finder;
   }
 
-  /** Internal. Sets a further listener, for each descriptor that has lost an exclusive lock. */
+  /** Sets a further listener, for each descriptor that has lost an exclusive lock. */
   public void onExclusiveLost(LongConsumer listener) {
     abandoned.onExclusiveLost(listener);
   }
@@ -139,17 +139,16 @@ public final class FileLocks implements SessionEvents {
     return session.reported();
   }
 
-  /** Internal. Sets whether locks may be delegated. After {@link #inherit}, none are until then. */
+  /** Sets whether locks may be delegated. After {@link #inherit}, none are until then. */
   public void allow(Shortcuts allowed) {
     delegated.allow(allowed);
   }
 
-  /** Internal. By any thread. Whether this mount may hold locks that lockd does not know. */
+  /** By any thread. Whether this mount may hold locks that lockd does not know. */
   public boolean hasDelegations() {
     return delegated.coversAny();
   }
 
-  /** Internal. */
   public LockSession session() {
     return session;
   }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * only pause. They go on when the session is renewed, or when lockd grants the claim of its heir
  * (P32). In both cases, a new lockd first gets a report (P5).
  *
- * <p>Internal. Confined to the agent of its {@link FileLocks}, but for {@link #hasLostSince}.
+ * <p>Confined to the agent of its {@link FileLocks}, but for {@link #hasLostSince}.
  */
 public final class LockSession {
   private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);

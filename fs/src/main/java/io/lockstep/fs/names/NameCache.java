@@ -387,7 +387,7 @@ public final class NameCache {
 
   /**
    * Forgets the attributes of a file. No answer brings them back while a change of the file or of
-   * its directory is open. Internal.
+   * its directory is open.
    */
   public void uncover(long inode) {
     lock.lock();
@@ -398,7 +398,7 @@ public final class NameCache {
     }
   }
 
-  /** The same for the file with this name, if that is cached. Internal. */
+  /** The same for the file with this name, if that is cached. */
   public void uncover(long parent, ByteString name) {
     lock.lock();
     try {

@@ -3,7 +3,5 @@
  * lent to the kernel. Nothing here sends a message. Any thread may call; {@link
  * io.lockstep.fs.names.NameCache} and {@link io.lockstep.fs.names.LentNames} each guard their parts
  * with one lock.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.fs.names;

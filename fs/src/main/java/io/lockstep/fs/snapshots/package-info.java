@@ -1,7 +1,5 @@
 /**
  * What a mount shows of snapshots: their trees, files and inode numbers, and the cache and
  * read-ahead of a mounted snapshot. Any thread may call.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.fs.snapshots;

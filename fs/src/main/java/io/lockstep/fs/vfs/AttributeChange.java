@@ -81,7 +81,7 @@ public final class AttributeChange {
     return this;
   }
 
-  /** Internal. Whether a program has chosen the new mtime. */
+  /** Whether a program has chosen the new mtime. */
   public boolean choosesMtime() {
     return mtime != null && !mtimeNow;
   }

@@ -8,8 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Shows what a mount would answer without a message, for the simulator's watcher. Each method
- * returns null if the mount would ask the master. No call counts as a use of the cache. Internal.
- * Immutable.
+ * returns null if the mount would ask the master. No call counts as a use of the cache. Immutable.
  */
 public final class CachedAnswers {
   private final Lookups lookups;

@@ -275,12 +275,12 @@ public interface Contents {
   /** Waits until the bytes of a file are durable. Fails while it has an unreported loss (P45). */
   default void sync(Attributes file) throws Outcome {}
 
-  /** Internal. False if no descriptor of the file has to do with lost writes. */
+  /** False if no descriptor of the file has to do with lost writes. */
   default boolean hasHadLoss(long inode) {
     return false;
   }
 
-  /** Internal. The files whose lost writes no fsync has reported. By default, there are none. */
+  /** The files whose lost writes no fsync has reported. By default, there are none. */
   default LostWrites lostWrites() {
     return new LostWrites();
   }
@@ -326,7 +326,7 @@ public interface Contents {
     return 0;
   }
 
-  /** Internal. Call this before an open. Blocks for a moment if too many files are active. */
+  /** Call this before an open. Blocks for a moment if too many files are active. */
   default void awaitRoom() {}
 
   /** Whether the volume has a limit of bytes, or limits for accounts. */
@@ -334,20 +334,20 @@ public interface Contents {
     return false;
   }
 
-  /** Internal. This mount has removed a name of the file, which may free bytes of a quota. */
+  /** This mount has removed a name of the file, which may free bytes of a quota. */
   default void onUnlinked(long inode) {}
 
-  /** Internal. Whether users, groups or directories have limits (P50). */
+  /** Whether users, groups or directories have limits (P50). */
   default boolean hasAccounts() {
     return false;
   }
 
-  /** Internal. Whether these accounts are so far from their limits that no create can pass one. */
+  /** Whether these accounts are so far from their limits that no create can pass one. */
   default boolean tryCreateBehind(AccountIds ids) {
     return true;
   }
 
-  /** Internal. Charges writes to the accounts of these attributes. False if it did so already. */
+  /** Charges writes to the accounts of these attributes. False if it did so already. */
   default boolean tryMoveAccounts(Attributes now) {
     return false;
   }

@@ -81,7 +81,7 @@ public final class Directories {
     return open(inode, 0);
   }
 
-  /** Internal. The same, and the handle counts in the share of this uid. */
+  /** The same, and the handle counts in the share of this uid. */
   public long open(long inode, int user) throws Outcome {
     handles.reserve(user);
     return handles.add(inode, user);
@@ -92,12 +92,12 @@ public final class Directories {
     inherit(handle, inode, 0);
   }
 
-  /** Internal. The same for this uid. No limit refuses it. */
+  /** The same for this uid. No limit refuses it. */
   public void inherit(long handle, long inode, int user) {
     handles.inherit(handle, inode, user);
   }
 
-  /** Internal. The uid in whose share the handle counts. */
+  /** The uid in whose share the handle counts. */
   public int user(long handle) {
     return handles.user(handle);
   }

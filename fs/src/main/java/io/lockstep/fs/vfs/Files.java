@@ -83,12 +83,10 @@ public final class Files {
     this.lockOut = new LockOut(contents.lostWrites(), handles, byInode);
   }
 
-  /** Internal. */
   public LockOut lockOut() {
     return lockOut;
   }
 
-  /** Internal. */
   public LostWrites lostWrites() {
     return contents.lostWrites();
   }
@@ -98,7 +96,7 @@ public final class Files {
     return open(caller, inode, mode, caller.getUid());
   }
 
-  /** Internal. The same, and the handle counts in the share of this uid. */
+  /** The same, and the handle counts in the share of this uid. */
   public long open(Caller caller, long inode, OpenMode mode, int user) throws Outcome {
     if (mode.write() || mode.truncate()) {
       checkWritable();
@@ -189,7 +187,7 @@ public final class Files {
     inherit(handle, inode, set, mode, 0);
   }
 
-  /** Internal. The same for this uid. No limit refuses it. */
+  /** The same for this uid. No limit refuses it. */
   public void inherit(long handle, long inode, long set, OpenMode mode, int user) throws Outcome {
     contents.awaitRoom();
     OpenFile file = opener.inherit(inode, set, mode);
@@ -197,12 +195,12 @@ public final class Files {
     handles.inherit(handle, file, user);
   }
 
-  /** Internal. The uid in whose share the handle counts, and the locks taken through it. */
+  /** The uid in whose share the handle counts, and the locks taken through it. */
   public int user(long handle) {
     return handles.user(handle);
   }
 
-  /** Internal. See {@link Opener#inheritClosed}. */
+  /** See {@link Opener#inheritClosed}. */
   public FileContent inheritClosed(KeptHandle noted) throws Outcome {
     contents.awaitRoom();
     return opener.inheritClosed(noted);
@@ -232,7 +230,7 @@ public final class Files {
     return read(handle, offset, target, ReceivedBytes.UNWANTED);
   }
 
-  /** Internal. The same, but the bytes may be in {@code received} instead. */
+  /** The same, but the bytes may be in {@code received} instead. */
   public int read(long handle, long offset, ByteBuffer target, ReceivedBytes received)
       throws Outcome {
     OpenFile file = handles.get(handle);
@@ -249,7 +247,7 @@ public final class Files {
     return count;
   }
 
-  /** Internal. Before a stat: waits until the count of blocks has all earlier writes. */
+  /** Before a stat: waits until the count of blocks has all earlier writes. */
   public void countBlocks(long inode) throws Outcome {
     contents.countBlocks(inode);
   }
@@ -259,7 +257,7 @@ public final class Files {
     return openInodes.contains(inode);
   }
 
-  /** Internal. The same, but also false for a file that the mount only keeps (P20). */
+  /** The same, but also false for a file that the mount only keeps (P20). */
   public boolean mayHaveDescriptor(long inode) {
     return contents.isOpen(inode) && mayBeOpen(inode);
   }
@@ -274,7 +272,7 @@ public final class Files {
     return Math.max(0, openInodes.count() - byInode.countOutsideSnapshots());
   }
 
-  /** Internal. The files that this mount runs, and the executable ones that it writes (P60). */
+  /** The files that this mount runs, and the executable ones that it writes (P60). */
   public ProgramUses programs() {
     return opener.programs().list();
   }
@@ -300,7 +298,7 @@ public final class Files {
     return byInode.writers(inode).stream().anyMatch(file -> file.mode().read());
   }
 
-  /** Internal. The handles for which that holds. */
+  /** The handles for which that holds. */
   public List<OpenFile> openToReadAndWrite(long inode) {
     return byInode.writers(inode).stream().filter(file -> file.mode().read()).toList();
   }
@@ -312,7 +310,7 @@ public final class Files {
         .anyMatch(mode -> mode.read() && !mode.direct() && !mode.append());
   }
 
-  /** Internal. The handles of a file that has lost writes; none for any other file. */
+  /** The handles of a file that has lost writes; none for any other file. */
   public List<OpenFile> openAfterLoss(long inode) {
     return contents.hasHadLoss(inode) ? byInode.all(inode) : List.of();
   }
@@ -381,9 +379,7 @@ public final class Files {
     return write(file, offset, source, sync, write);
   }
 
-  /**
-   * Internal. The same, but writes nothing and returns false unless the file ends at the offset.
-   */
+  /** The same, but writes nothing and returns false unless the file ends at the offset. */
   public boolean tryWriteAtEnd(long handle, long offset, ByteBuffer source, Durability durability)
       throws Outcome {
     OpenFile file = handles.get(handle);

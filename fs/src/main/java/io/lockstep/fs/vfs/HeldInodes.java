@@ -10,7 +10,7 @@ import io.lockstep.wire.message.Request;
 
 /**
  * Keeps inodes of any type open at the master, without a descriptor or a lease, so that they
- * outlive their names (P15). Internal. Immutable.
+ * outlive their names (P15). Immutable.
  */
 public final class HeldInodes {
   private final MasterCalls master;

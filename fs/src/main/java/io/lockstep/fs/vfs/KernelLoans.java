@@ -15,7 +15,7 @@ import java.util.function.LongConsumer;
  * lock of its {@link LentNames}, and a volatile field.
  */
 public final class KernelLoans {
-  /** Internal. No loan lasts longer, counted from when the mount grants it. */
+  /** No loan lasts longer, counted from when the mount grants it. */
   public static final long LOAN_NS_MAX = Names.LENT_NS + LentNames.LATE_NS_MAX;
 
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -92,12 +92,12 @@ public final class KernelLoans {
     return granted ? LentNames.LENT_NS : 0;
   }
 
-  /** Internal. Sets the test for a thread. It returns false only if that has surely exited. */
+  /** Sets the test for a thread. It returns false only if that has surely exited. */
   public void watchThreads(IntPredicate mayExist) {
     exists = mayExist;
   }
 
-  /** Internal. To be called when the kernel looks a name up in this directory. */
+  /** To be called when the kernel looks a name up in this directory. */
   public void onPassed(long directory) {
     lent.onPassed(directory, nowNs());
   }

@@ -17,7 +17,7 @@ import io.lockstep.replication.losses.LostWrites;
  *
  * <p>Their writes go on: a database must write its pages before it reaches the fsync that fails,
  * and starts its recovery. Callers check after they have the answer, because fetching it may be
- * what brings the loss to light. Internal. Immutable.
+ * what brings the loss to light. Immutable.
  */
 public final class LockOut {
   private static final int SECTOR_BYTES = 512;

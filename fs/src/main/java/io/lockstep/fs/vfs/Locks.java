@@ -53,17 +53,17 @@ public final class Locks {
     onLost.add(listener);
   }
 
-  /** Internal. Whether the next lock request through this handle will report a loss. */
+  /** Whether the next lock request through this handle will report a loss. */
   public boolean owesLoss(long handle) {
     return files.hasLostLocks(handle);
   }
 
-  /** Internal. Filled and read by the main thread, before the kernel is served. */
+  /** Filled and read by the main thread, before the kernel is served. */
   public Map<Long, LockHolder> inherited() {
     return inherited;
   }
 
-  /** Internal. See {@link FileLocks#onExclusiveLost}. */
+  /** See {@link FileLocks#onExclusiveLost}. */
   public void onExclusiveLost(LongConsumer listener) {
     locks.onExclusiveLost(listener);
   }
@@ -106,7 +106,7 @@ public final class Locks {
     locks.interrupt(operation);
   }
 
-  /** Internal. False if the process surely has no fcntl lock on the file. */
+  /** False if the process surely has no fcntl lock on the file. */
   public boolean mayHold(long inode, long owner) {
     return locks.mayHold(inode, false, owner);
   }

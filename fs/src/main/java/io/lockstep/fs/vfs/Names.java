@@ -123,7 +123,7 @@ public final class Names implements SessionEvents {
     cache.dropOutdated(kernel);
   }
 
-  /** Internal. Sets what the vfs may lend and hold. Call this before its first request. */
+  /** Sets what the vfs may lend and hold. Call this before its first request. */
   public void allow(Shortcuts allowed) {
     shortcuts = allowed;
   }
@@ -318,7 +318,7 @@ public final class Names implements SessionEvents {
     }
   }
 
-  /** Internal. The session has ended, but the queued changes wait for an heir (P32). */
+  /** The session has ended, but the queued changes wait for an heir (P32). */
   public void onSessionExpired() {
     life.onEnded();
     cache.clear(true);

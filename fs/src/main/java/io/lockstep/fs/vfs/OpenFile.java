@@ -29,9 +29,9 @@ public record OpenFile(
   }
 
   /**
-   * Internal. Whether it writes with O_DIRECT, and was open at a loss. Its fsync then never
-   * succeeds again (P45): such programs take a write that has returned for stored, and only repeat
-   * the fsync. qemu would go on to write tables that rely on lost ones.
+   * Whether it writes with O_DIRECT, and was open at a loss. Its fsync then never succeeds again
+   * (P45): such programs take a write that has returned for stored, and only repeat the fsync. qemu
+   * would go on to write tables that rely on lost ones.
    */
   public boolean hasLostDirectWrites() {
     return mode.direct() && mode.write() && descriptor.wasOpenAtLoss(content.losses());

@@ -136,12 +136,11 @@ public final class Vfs implements AutoCloseable {
     return options;
   }
 
-  /** Internal. Stores a closed file that has lost its name or bytes (P58). Returns at once. */
+  /** Stores a closed file that has lost its name or bytes (P58). Returns at once. */
   public CompletableFuture<Void> rescue(ClosedCopies.Copy copy, long volumeRoot) {
     return lostAndFound.begin(copy, volumeRoot);
   }
 
-  /** Internal. */
   public HeldInodes held() {
     return held;
   }
@@ -162,7 +161,6 @@ public final class Vfs implements AutoCloseable {
     return loans;
   }
 
-  /** Internal. */
   public CachedAnswers cached() {
     return new CachedAnswers(lookups, names);
   }
@@ -181,7 +179,6 @@ public final class Vfs implements AutoCloseable {
     return master.level();
   }
 
-  /** Internal. */
   public Waits waits() {
     return master.threads().waits();
   }
@@ -267,14 +264,14 @@ public final class Vfs implements AutoCloseable {
         () -> master.ask(Request.newBuilder().setStatFilesystem(stat).build()).getStatFilesystem());
   }
 
-  /** Internal. Whether users, groups or directories have limits (P50). */
+  /** Whether users, groups or directories have limits (P50). */
   public boolean hasAccounts() {
     return files.hasAccounts();
   }
 
   /**
-   * Internal. The same with the tightest limit that a new file of this caller would meet there
-   * (P50). While no master answers, it shows the volume, which is right for every caller.
+   * The same with the tightest limit that a new file of this caller would meet there (P50). While
+   * no master answers, it shows the volume, which is right for every caller.
    */
   public StatFilesystemReply statFilesystem(Caller caller, long inode) throws Outcome {
     StatFilesystem.Builder stat =
@@ -320,12 +317,12 @@ public final class Vfs implements AutoCloseable {
     accessTimes.onRead(inode);
   }
 
-  /** Internal. The same for an open, after which the kernel may serve the reads itself. */
+  /** The same for an open, after which the kernel may serve the reads itself. */
   public void markOpened(long inode) {
     accessTimes.onOpened(inode);
   }
 
-  /** Internal. From now on, the access time shows an earlier open. */
+  /** From now on, the access time shows an earlier open. */
   public void markClosed(long inode) {
     names.reads().tryShow(inode);
   }
@@ -617,9 +614,7 @@ public final class Vfs implements AutoCloseable {
     behind.checkNotLostAtFsync(inode);
   }
 
-  /**
-   * Internal. Whether an fsync of the root has reported all losses, if the files have had so many.
-   */
+  /** Whether an fsync of the root has reported all losses, if the files have had so many. */
   public boolean hasRootReported(long fileLosses) {
     return rootSync.hasReported(fileLosses);
   }
@@ -629,7 +624,7 @@ public final class Vfs implements AutoCloseable {
     filesystemSync.run();
   }
 
-  /** Internal. The same for sync(2) and the kernel's own write-back, which hide a failure. */
+  /** The same for sync(2) and the kernel's own write-back, which hide a failure. */
   public void syncForKernel() throws Outcome {
     filesystemSync.runForKernel();
   }

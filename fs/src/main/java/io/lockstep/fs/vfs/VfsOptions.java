@@ -62,7 +62,7 @@ public record VfsOptions(
     return SnapshotTree.number(slot, directory);
   }
 
-  /** Internal. The root of a vfs that serves the pairs of a mirror (P51). */
+  /** The root of a vfs that serves the pairs of a mirror (P51). */
   public static long rootOfPairs(long volumeRoot) {
     return SnapshotTree.number(0, volumeRoot);
   }

@@ -12,7 +12,5 @@
  * <p>Entries and attributes are kept only under directory leases ({@link io.lockstep.fs.vfs.Names},
  * {@link io.lockstep.fs.names.NameCache}). The master is asked for everything else. Sizes and times
  * that this mount holds under a file's lease replace those of the cache and of the master.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.fs.vfs;

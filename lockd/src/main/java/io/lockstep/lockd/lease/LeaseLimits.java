@@ -50,7 +50,7 @@ public record LeaseLimits(
     return of(times, DEFAULT_HEAP_BYTES);
   }
 
-  /** Internal. The production limits, derived from these times and the master's heap. */
+  /** The production limits, derived from these times and the master's heap. */
   public static LeaseLimits of(Times times, long heapBytes) {
     return new LeaseLimits(
         times.graceNs(),
@@ -67,7 +67,7 @@ public record LeaseLimits(
         65_536);
   }
 
-  /** Internal. The heap that these leases take, counted in files with one holder. */
+  /** The heap that these leases take, counted in files with one holder. */
   public static long inFiles(long files, long leases) {
     return (2 * files + leases) / 3;
   }

@@ -239,7 +239,7 @@ public final class NameLeases {
   /**
    * Adds the directories of waiting changes that name one of the same files. Such a change may have
    * unlinked, linked or moved the file, which other sessions still cache under its former
-   * directory. Internal.
+   * directory.
    */
   public Set<Long> withFormerPlaces(Collection<Long> changed, @Nullable ChangedEntries entries) {
     Set<Long> all = new TreeSet<>(changed);

@@ -42,7 +42,7 @@ public record NameLimits(
     return of(times, leasesMax, of(times).waitersMax);
   }
 
-  /** Internal. The production limits, derived from these times and the master's heap. */
+  /** The production limits, derived from these times and the master's heap. */
   public static NameLimits forHeap(Times times, long heapBytes) {
     return of(
         times,

@@ -5,7 +5,5 @@
  * <p>{@link io.lockstep.lockd.lease.LeaseTable} is the entry point for leases on inodes, {@link
  * io.lockstep.lockd.lease.NameLeases} for leases on directories. Nothing here uses a lock, a clock
  * or a random number. The caller makes sure that only one thread at a time uses a table.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.lockd.lease;

@@ -57,7 +57,7 @@ public record FileLockLimits(
     return of(times, DEFAULT_HEAP_BYTES);
   }
 
-  /** Internal. The production limits, derived from these times and the master's heap. */
+  /** The production limits, derived from these times and the master's heap. */
   public static FileLockLimits of(Times times, long heapBytes) {
     return new FileLockLimits(
         times.graceNs(),

@@ -133,9 +133,7 @@ public final class FileLockTable {
     return finish(nowNs);
   }
 
-  /**
-   * Internal. The session has the answers to the operations from this one up to before that one.
-   */
+  /** The session has the answers to the operations from this one up to before that one. */
   public void onAnswersReceived(long session, long from, long below) {
     operations.onReceived(session, from, below);
   }

@@ -4,7 +4,5 @@
  *
  * <p>{@link io.lockstep.lockd.posix.FileLockTable} is the only entry point. Nothing here uses a
  * lock, a clock or a random number. Everything here is confined to the agent that owns the table.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.lockd.posix;

@@ -26,12 +26,12 @@ import org.jspecify.annotations.Nullable;
  * It must not block.
  */
 public interface Lockd {
-  /** Internal. How many files it leases at most, if each has one holder. */
+  /** How many files it leases at most, if each has one holder. */
   default int leasesMax() {
     return LeaseLimits.of(Times.DEFAULT).leasesMax();
   }
 
-  /** Internal. Whether mounts wait for leases, or cache fewer directories, for lack of heap. */
+  /** Whether mounts wait for leases, or cache fewer directories, for lack of heap. */
   default boolean isShortOfHeap() {
     return false;
   }
@@ -130,7 +130,7 @@ public interface Lockd {
       long session, long inode, long set, long timeoutNs, Consumer<ErrorCode> then);
 
   /**
-   * Internal. As {@link #settleAttributes}, but the holder may answer from its memory (P43).
+   * As {@link #settleAttributes}, but the holder may answer from its memory (P43).
    *
    * @param then gets the holder's values, or null if the master's attributes are current
    */

@@ -5,7 +5,5 @@
  * <p>Almost everything is confined to the lockd agent. Any thread may use {@link
  * io.lockstep.lockd.server.NameServer}, {@link io.lockstep.lockd.server.SizeOwners} and {@link
  * io.lockstep.lockd.server.Pushers}.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.lockd.server;

@@ -60,7 +60,7 @@ public final class Catalogue {
     return all(VolumeRecord.parser(), Tables.VOLUME);
   }
 
-  /** Internal. Whether the volume is live, and no revert is changing it. */
+  /** Whether the volume is live, and no revert is changing it. */
   public boolean isWholeTree(long id) {
     VolumeRecord volume = volume(id);
     return volume != null

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Judges the replicas of one set by the {@link TrustTable}, from the set's record and from what the
- * leader hears of each daemon. Internal. Immutable.
+ * leader hears of each daemon. Immutable.
  */
 public record CopyJudge(DecisionTable<Verdict> table, SetRecord set, Function<UUID, Heard> heard) {
   /**

@@ -6,7 +6,7 @@ import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.VolumeRecord;
 
-/** Finds the files whose cut segments may be dropped now (P26). Internal. Immutable. */
+/** Finds the files whose cut segments may be dropped now (P26). Immutable. */
 public final class CutFiles {
   private CutFiles() {}
 

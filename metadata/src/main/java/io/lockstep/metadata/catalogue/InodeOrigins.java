@@ -12,7 +12,7 @@ import java.util.Objects;
 /**
  * Remembers which history last gave out inode numbers (P31). Two forked logs give the same numbers
  * to different files, so the names of one do not fit the objects of the other. A fork that has made
- * no file does no such harm. Internal. Immutable.
+ * no file does no such harm. Immutable.
  */
 public final class InodeOrigins {
   private static final byte[] KEY = Keys.of(Tables.INODE_ORIGINS);

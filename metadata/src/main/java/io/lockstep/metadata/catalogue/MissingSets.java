@@ -20,7 +20,7 @@ import java.util.TreeSet;
 
 /**
  * Keeps track of the replica sets that a restored volume still lacks (P31). They may hold segments,
- * which would read as holes. Internal. Immutable.
+ * which would read as holes. Immutable.
  */
 public final class MissingSets {
   private MissingSets() {}

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * How far a replica set has come since a restore or fallback (P31). The phase is not stored: it
  * follows from the epochs in the set's record. A restore begins at {@link #SEARCHING}, and a
- * fallback at {@link #COMPARING}. Internal. Immutable.
+ * fallback at {@link #COMPARING}. Immutable.
  */
 public enum RestorePhase {
   /** The set has had no restore or fallback, or the log does not know it. */

@@ -19,8 +19,7 @@ import java.util.UUID;
 
 /**
  * Decides whether a restored master has heard enough members to take over a replica set (P31). The
- * silent members may have gone on under a configuration that none of the others knows. Internal.
- * Immutable.
+ * silent members may have gone on under a configuration that none of the others knows. Immutable.
  *
  * @param newest the newest configuration among the answers
  * @param answered the daemons that have told their configuration, each with the last stamp at which

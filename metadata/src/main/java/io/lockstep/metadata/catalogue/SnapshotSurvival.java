@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides which snapshots outlive a restore of the metadata (P34). The replicas may be ahead of the
  * restored log: the token of each object shows that. They may also be behind it, which only the
- * epoch and the stamp of their set show. Internal. Immutable.
+ * epoch and the stamp of their set show. Immutable.
  */
 public final class SnapshotSurvival {
   private static final byte[] TOKEN = Keys.of(Tables.GIVEN_TOKEN);

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 /**
  * One pass over the accounts of a volume, in steps. It finds those with the least room, for the
  * mounts, and the fullest ones, for people. Its memory does not grow with the number of accounts.
- * Internal. Confined to its caller.
+ * Confined to its caller.
  */
 public final class TightAccounts {
   /** So many rooms by bytes, and as many by files, are told to the mounts by their account. */

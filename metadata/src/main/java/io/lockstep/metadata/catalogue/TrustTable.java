@@ -5,7 +5,7 @@ import java.util.List;
 
 /**
  * Decides what becomes of one replica after a restore, a rollback or damage (P30, P31, P36). {@link
- * RestoreQuorum} and {@link CopyJudge} find the values of the columns. Internal. Immutable.
+ * RestoreQuorum} and {@link CopyJudge} find the values of the columns. Immutable.
  */
 public final class TrustTable {
   /** What is known about the replica. */

@@ -6,7 +6,5 @@
  *
  * <p>{@link io.lockstep.metadata.catalogue.MasterState} runs on the log's updater thread; {@link
  * io.lockstep.metadata.catalogue.ReplicaSetController} is confined to the master agent.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.metadata.catalogue;

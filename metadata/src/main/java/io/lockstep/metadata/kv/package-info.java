@@ -5,7 +5,5 @@
  *
  * <p>A store has one writer, which owns the open batch. Snapshots may be taken and read on any
  * thread. {@link io.lockstep.metadata.kv.KvOverlay} is the batch in memory that both stores use.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.metadata.kv;

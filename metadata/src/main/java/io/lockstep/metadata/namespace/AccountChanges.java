@@ -14,8 +14,8 @@ import java.util.List;
 
 /**
  * Sets the limits of users, groups and directories, and does the steps that follow from that (P50).
- * The volume must be a whole tree, so no revert may be under way. Internal. Confined to one
- * operation of the log.
+ * The volume must be a whole tree, so no revert may be under way. Confined to one operation of the
+ * log.
  */
 public final class AccountChanges {
   private static final long ID_MAX = 0xffff_fffeL;

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the accounts and limits of the users, groups and directories of one volume (P50). {@link
- * Ledger} writes them. Internal. Confined to one query or mutation.
+ * Ledger} writes them. Confined to one query or mutation.
  */
 public final class Accounts {
   /** {@code LedgerRecord.counted_below} when the first count has ended. */

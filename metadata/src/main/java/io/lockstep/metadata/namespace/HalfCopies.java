@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * One page of the copies for a snapshot that are not whole. Internal. Immutable.
+ * One page of the copies for a snapshot that are not whole. Immutable.
  *
  * @param copies by the inode of their file
  * @param next the inode with which the next page begins; 0 = there is none

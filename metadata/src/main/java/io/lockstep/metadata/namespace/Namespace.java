@@ -253,8 +253,8 @@ public final class Namespace {
   }
 
   /**
-   * Internal. The bytes that setting this attribute would charge from feature level 6 on (P47). 0
-   * if it would be refused anyway, or would not make the attributes of its inode larger.
+   * The bytes that setting this attribute would charge from feature level 6 on (P47). 0 if it would
+   * be refused anyway, or would not make the attributes of its inode larger.
    */
   public long xattrGrowth(KvReader state, SetXattr asked) {
     return Xattrs.growth(state, asked);
@@ -438,13 +438,13 @@ public final class Namespace {
     return newest;
   }
 
-  /** Internal. The files that have had no name yet, and may still get one. */
+  /** The files that have had no name yet, and may still get one. */
   public List<Long> temporaryFiles(KvTransaction state) {
     return Orphans.list(
         state, 0, Integer.MAX_VALUE, orphan -> new Rows(state).inode(orphan.inode()).isTemporary());
   }
 
-  /** Internal. Gives one of the {@link #temporaryFiles} a name in {@code lost+found}. */
+  /** Gives one of the {@link #temporaryFiles} a name in {@code lost+found}. */
   public void rescue(KvTransaction transaction, long root, long file, long nowNs) {
     Change change = new Change(transaction, Timestamps.ofWall(nowNs));
     Inode temporary = change.inode(file);

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A few earlier sizes of one volume, six hours apart, for a day back. Internal. Immutable. */
+/** A few earlier sizes of one volume, six hours apart, for a day back. Immutable. */
 public final class SpaceHistory {
   public static final SpaceHistory EMPTY = new SpaceHistory(List.of());
 

@@ -15,7 +15,7 @@ import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the directory that {@code du} asks for, and answers from a report. Internal. Immutable. */
+/** Finds the directory that {@code du} asks for, and answers from a report. Immutable. */
 public record SpaceQuestion(SurveySpace asked, VolumeRow volume) {
   private static final long MILLISECOND_NS = 1_000_000;
   private static final long HOUR_NS = 3_600_000 * MILLISECOND_NS;

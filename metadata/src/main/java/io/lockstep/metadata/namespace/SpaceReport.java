@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What a {@link SpaceWalk} has found. Its size has a limit. Internal. Immutable. */
+/** What a {@link SpaceWalk} has found. Its size has a limit. Immutable. */
 public final class SpaceReport {
   /** The entries, and the largest files, that it has of one directory. */
   public static final int ROWS_MAX = 50;

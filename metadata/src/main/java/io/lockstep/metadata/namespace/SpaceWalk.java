@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * sums only for the first {@link #DEPTH_MAX} levels. The report of a volume lists the directories
  * that would take longest to walk again.
  *
- * <p>Internal. Confined to one step at a time.
+ * <p>Confined to one step at a time.
  */
 public final class SpaceWalk {
   /** Deeper directories count in their ancestor at this depth. */

@@ -15,7 +15,7 @@ import java.util.List;
  *
  * <p>From feature level 5 on, each new inode enters the index, and {@link #index} adds the older
  * ones in steps. Until it has ended, scans skip nothing. Either way they find the volume's own
- * inodes in the same order, so a cursor stays valid when the index becomes complete. Internal.
+ * inodes in the same order, so a cursor stays valid when the index becomes complete.
  *
  * <p>Confined to one operation of the log.
  */

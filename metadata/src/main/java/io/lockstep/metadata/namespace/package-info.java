@@ -6,7 +6,5 @@
  *
  * <p>{@link io.lockstep.metadata.namespace.Namespace} is the entry point. {@code KeyLayout}
  * describes the format.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.metadata.namespace;

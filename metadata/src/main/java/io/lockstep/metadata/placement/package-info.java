@@ -3,7 +3,5 @@
  * are replaced because they have failed, and which replicas move so that the disks fill evenly.
  * This package is pure. {@code metadata.server.sets.Placement} carries the decisions out, on the
  * master agent.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.metadata.placement;

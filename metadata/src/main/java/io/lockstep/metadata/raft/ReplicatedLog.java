@@ -72,7 +72,7 @@ public interface ReplicatedLog extends AutoCloseable {
     return ListMastersReply.getDefaultInstance();
   }
 
-  /** Internal. The room that this log and its state take on a disk. A model has no disk. */
+  /** The room that this log and its state take on a disk. A model has no disk. */
   default Optional<Footprint> footprint() {
     return Optional.empty();
   }

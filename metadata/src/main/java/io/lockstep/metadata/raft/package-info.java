@@ -6,7 +6,5 @@
  *
  * <p>Entries are executed on one thread, Ratis' updater. Only this thread writes the store. It
  * calls {@link io.lockstep.metadata.raft.RaftEvents}, which pass the work on to their own agents.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.metadata.raft;

@@ -269,7 +269,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     return lead != null && !room.isClosed() && lead.growth.hasRoom(set);
   }
 
-  /** Internal. The room that this master takes on its disk; empty if its log is a model. */
+  /** The room that this master takes on its disk; empty if its log is a model. */
   public Optional<Footprint> footprint() {
     return raft.footprint();
   }
@@ -506,7 +506,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         Pool.LARGE_REQUESTS.capacity());
   }
 
-  /** Internal. Whether a file is in the volume of a session. Any thread; reads the store. */
+  /** Whether a file is in the volume of a session. Any thread; reads the store. */
   public boolean isInVolumeOf(long session, long inode) {
     return objectVolumes.exists(inode, sessions.volume(session));
   }

@@ -6,7 +6,5 @@
  * agent and are answered on the log's updater thread. Everything else (sessions, daemons,
  * configurations, volumes, settling, deleting) is confined to the master agent. That agent never
  * waits: answers from daemons, lockd and the log come back to it as tasks.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.metadata.server;

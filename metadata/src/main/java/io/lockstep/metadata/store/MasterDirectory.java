@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Immutable but for {@link #close}.
  */
 public final class MasterDirectory implements AutoCloseable {
-  /** Internal. The name of the file that reserves room. */
+  /** The name of the file that reserves room. */
   public static final String BALLAST = "ballast";
 
   /** Only the user that runs the master may read the directory. */

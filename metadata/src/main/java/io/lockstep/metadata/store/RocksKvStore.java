@@ -79,8 +79,8 @@ public final class RocksKvStore implements KvStore {
   }
 
   /**
-   * Internal. Sets the cache of each store that is opened from now on. Like the heap, it is a
-   * setting of the process, which has one store but for the moment in which it replaces it.
+   * Sets the cache of each store that is opened from now on. Like the heap, it is a setting of the
+   * process, which has one store but for the moment in which it replaces it.
    */
   public static void useCacheBytes(long bytes) {
     cacheBytes = bytes;
@@ -162,7 +162,7 @@ public final class RocksKvStore implements KvStore {
     }
   }
 
-  /** Internal. The size of the {@link #tables}. Any thread. */
+  /** The size of the {@link #tables}. Any thread. */
   public long tableBytes() throws IOException {
     Life.Use use = enterUnlessClosed("size");
     try (use) {
@@ -172,12 +172,12 @@ public final class RocksKvStore implements KvStore {
     }
   }
 
-  /** Internal. Whether rows may have been deleted since the last call. Any thread. */
+  /** Whether rows may have been deleted since the last call. Any thread. */
   public boolean takeDeletions() {
     return deletions.getAndSet(false);
   }
 
-  /** Internal. Rewrites the tables without the deleted rows, which takes long. Any thread. */
+  /** Rewrites the tables without the deleted rows, which takes long. Any thread. */
   public void compact() throws IOException {
     Life.Use use = enterUnlessClosed("compaction");
     try (use) {

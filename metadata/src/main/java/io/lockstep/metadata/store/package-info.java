@@ -3,7 +3,5 @@
  * generations that readers pin, and the identity of the data directory.
  *
  * <p>One thread writes (that of the Raft state machine); any thread reads through snapshots.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.metadata.store;

@@ -92,8 +92,8 @@ public final class WriteBuffer {
   }
 
   /**
-   * Internal. The listener runs after each change of size, blocks or times, on the thread that has
-   * made it (P29).
+   * The listener runs after each change of size, blocks or times, on the thread that has made it
+   * (P29).
    */
   public void listen(Runnable listener) {
     lock.listen(listener);
@@ -203,7 +203,7 @@ public final class WriteBuffer {
     }
   }
 
-  /** Internal. A large file has a new size or count of blocks, which its layout keeps. */
+  /** A large file has a new size or count of blocks, which its layout keeps. */
   public void onLayoutChanged() {
     lock.lock();
     try {
@@ -254,7 +254,7 @@ public final class WriteBuffer {
     }
   }
 
-  /** Internal. Returns {@code master} with the size, blocks and times of the latest lease. */
+  /** Returns {@code master} with the size, blocks and times of the latest lease. */
   public Attributes withHeldValues(Attributes master) {
     lock.lock();
     try {
@@ -304,8 +304,8 @@ public final class WriteBuffer {
   }
 
   /**
-   * Internal. The lease goes on under a new token (P33). Settling has kept or undone each change
-   * that was under way, and has replaced the values at the master.
+   * The lease goes on under a new token (P33). Settling has kept or undone each change that was
+   * under way, and has replaced the values at the master.
    */
   public void retaken(Attributes settled, Token newToken) {
     lock.lock();
@@ -320,7 +320,7 @@ public final class WriteBuffer {
     }
   }
 
-  /** Internal. Dates the changes under a lease that was taken anew (P33). */
+  /** Dates the changes under a lease that was taken anew (P33). */
   public void onArrivingLate(Attributes settled, long wallTimeNs) {
     lock.lock();
     try {
@@ -530,7 +530,7 @@ public final class WriteBuffer {
     }
   }
 
-  /** Internal. A copy of the file; null if it is larger than this, or a byte is not buffered. */
+  /** A copy of the file; null if it is larger than this, or a byte is not buffered. */
   public @Nullable ByteString copyWhole(int bytesMax) {
     lock.lock();
     try {

@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Internal. Keeps the buffer of one file as small as the members take in half a second. On a slow
- * link, a larger one would hold up recalls and other files, and its requests would time out.
+ * Keeps the buffer of one file as small as the members take in half a second. On a slow link, a
+ * larger one would hold up recalls and other files, and its requests would time out.
  *
  * <p>Guarded by its own lock.
  */

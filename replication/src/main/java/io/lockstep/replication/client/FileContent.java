@@ -50,15 +50,15 @@ public interface FileContent {
   default void onOpenedToWrite() {}
 
   /**
-   * Internal. A read or write fills pages that programs may store into (P60). Until the result is
-   * run, reads need the exclusive lease.
+   * A read or write fills pages that programs may store into (P60). Until the result is run, reads
+   * need the exclusive lease.
    */
   default Runnable beginStorableFill() {
     return () -> {};
   }
 
   /**
-   * Internal. A program locks or unlocks the file.
+   * A program locks or unlocks the file.
    *
    * @param toWrite whether the lock is exclusive, and its descriptor may write
    */
@@ -79,7 +79,7 @@ public interface FileContent {
    */
   int read(long offset, ByteBuffer target) throws Outcome;
 
-  /** Internal. The same, but the bytes may be in {@code received} instead. */
+  /** The same, but the bytes may be in {@code received} instead. */
   default int read(long offset, ByteBuffer target, ReceivedBytes received) throws Outcome {
     return read(offset, target);
   }
@@ -102,15 +102,13 @@ public interface FileContent {
    */
   long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor) throws Outcome;
 
-  /** Internal. The same, and {@code DATA} is O_DSYNC: the times are left to a later fsync. */
+  /** The same, and {@code DATA} is O_DSYNC: the times are left to a later fsync. */
   default long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
       throws Outcome {
     return write(offset, source, durability != Durability.RECEIVED, descriptor);
   }
 
-  /**
-   * Internal. The same, but fails with CONFLICT, and writes nothing, unless the file ends there.
-   */
+  /** The same, but fails with CONFLICT, and writes nothing, unless the file ends there. */
   default long writeAtEnd(
       long offset, ByteBuffer source, Durability durability, Descriptor descriptor) throws Outcome {
     return write(offset, source, durability, descriptor);
@@ -202,7 +200,7 @@ public interface FileContent {
    */
   void flush(Descriptor descriptor) throws Outcome;
 
-  /** Internal. Whether this is a new file whose bytes wait for its first lease (P18). */
+  /** Whether this is a new file whose bytes wait for its first lease (P18). */
   default boolean isUnleased() {
     return false;
   }
@@ -222,7 +220,7 @@ public interface FileContent {
     return CompletableFuture.completedFuture(Flushed.RECEIVED);
   }
 
-  /** Internal. A copy of a small file, if its write buffer has every byte of it; else null. */
+  /** A copy of a small file, if its write buffer has every byte of it; else null. */
   default @Nullable ByteString copyBuffered() {
     return null;
   }
@@ -286,17 +284,16 @@ public interface FileContent {
   default void inheritUnsynced(long epoch) throws Outcome {}
 
   /**
-   * Internal. Whether descriptors that are opened after a loss of the last writes may read the old
-   * bytes, because those writes had O_DIRECT or their program has crashed (P45). Never blocks.
+   * Whether descriptors that are opened after a loss of the last writes may read the old bytes,
+   * because those writes had O_DIRECT or their program has crashed (P45). Never blocks.
    */
   default boolean sparesLaterOpens() {
     return false;
   }
 
-  /** Internal. */
   default void setSparesLaterOpens(boolean spares) {}
 
-  /** Internal. A write-back of a mapping has failed, and the kernel will not repeat it. */
+  /** A write-back of a mapping has failed, and the kernel will not repeat it. */
   default void onStoresLost() {}
 
   /** How often accepted writes were lost. Never blocks. */

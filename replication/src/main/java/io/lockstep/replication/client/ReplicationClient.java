@@ -151,8 +151,8 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   }
 
   /**
-   * Internal. Sets the listener for changes of what {@link #withHeldValues} adds. It runs on any
-   * thread, before the call that has made the change returns.
+   * Sets the listener for changes of what {@link #withHeldValues} adds. It runs on any thread,
+   * before the call that has made the change returns.
    */
   public void changeListener(LongConsumer listener) {
     table.changeListener(listener);
@@ -173,7 +173,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return content;
   }
 
-  /** Internal. Call this before an open. Blocks for a moment if too many files are active. */
+  /** Call this before an open. Blocks for a moment if too many files are active. */
   public void awaitRoom() {
     opened.awaitRoom();
   }
@@ -273,18 +273,18 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     wholeFiles.fetch(inodes.stream().map(this::readsOf).filter(Objects::nonNull).toList());
   }
 
-  /** Internal. See {@link FileReads#fetchableBytes}. */
+  /** See {@link FileReads#fetchableBytes}. */
   public int fetchableBytes(long inode) {
     InodeContent content = table.content(inode);
     return content == null ? 0 : content.reads().fetchableBytes();
   }
 
-  /** Internal. Whether the file has a descriptor. */
+  /** Whether the file has a descriptor. */
   public boolean isOpen(long inode) {
     return opened.find(inode) != null;
   }
 
-  /** Internal. Whether the file is open, or the mount still has a lease or work for it. */
+  /** Whether the file is open, or the mount still has a lease or work for it. */
   public boolean hasState(long inode) {
     return isActive(inode) || isOpen(inode);
   }
@@ -294,18 +294,16 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return table.find(inode) != null;
   }
 
-  /** Internal. False if no descriptor of the file has to do with lost writes. */
+  /** False if no descriptor of the file has to do with lost writes. */
   public boolean hasHadLoss(long inode) {
     OpenContent content = opened.find(inode);
     return content != null && content.hasHadLoss();
   }
 
-  /** Internal. */
   public LostWrites lostWrites() {
     return session.lostWrites();
   }
 
-  /** Internal. */
   public ImplicitSyncs implicitSyncs() {
     return implicitSyncs;
   }
@@ -342,7 +340,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     };
   }
 
-  /** Internal. Blocks while neither this mount nor the master knows the size of the file. */
+  /** Blocks while neither this mount nor the master knows the size of the file. */
   public void awaitOwner(long inode) throws Outcome {
     FileWrites file = table.find(inode);
     if (file != null) {
@@ -350,7 +348,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
-  /** Internal. Sends the buffered writes of a file if they may have filled holes, and waits. */
+  /** Sends the buffered writes of a file if they may have filled holes, and waits. */
   public void countBlocks(long inode) throws Outcome {
     InodeContent content = table.content(inode);
     if (content != null) {
@@ -358,22 +356,22 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
-  /** Internal. Whether the file was opened to write since it last had no descriptor. */
+  /** Whether the file was opened to write since it last had no descriptor. */
   public boolean isOpenToWrite(long inode) {
     OpenContent content = opened.find(inode);
     return content != null && content.isOpenToWrite();
   }
 
   /**
-   * Internal, for the simulator's watcher, while the agent is idle. Reads within one page, and
-   * changes nothing. Returns the number of bytes, or -1 if a read would need a message.
+   * For the simulator's watcher, while the agent is idle. Reads within one page, and changes
+   * nothing. Returns the number of bytes, or -1 if a read would need a message.
    */
   public int peek(long inode, long offset, ByteBuffer target) {
     InodeContent content = table.content(inode);
     return content == null ? -1 : content.pieces().peek(offset, target, this::readsOf);
   }
 
-  /** Internal. Whether the lease of the file is suspended, though its eager lock holds it (P33). */
+  /** Whether the lease of the file is suspended, though its eager lock holds it (P33). */
   public boolean isSuspended(long inode) {
     FileWrites file = table.find(inode);
     return file != null && file.lease().suspension().isSuspended();
@@ -384,7 +382,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return content == null ? null : content.reads();
   }
 
-  /** Internal. As {@link FileWrites#isWriter}, for a file that need not be open. */
+  /** As {@link FileWrites#isWriter}, for a file that need not be open. */
   public boolean isWriter(long inode) {
     InodeContent content = table.content(inode);
     return content != null && content.file().isWriter();
@@ -408,12 +406,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
-  /** Internal. See {@link WrittenFiles#syncAll}. */
+  /** See {@link WrittenFiles#syncAll}. */
   public long syncAll() throws Outcome {
     return engine.writtenSoFar.syncAll();
   }
 
-  /** Internal. A number that rises with each loss. */
+  /** A number that rises with each loss. */
   public long losses() {
     return engine.writtenSoFar.losses();
   }
@@ -423,17 +421,17 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return table.contents().anyMatch(InodeContent::hasUnsentWrites);
   }
 
-  /** Internal. By any thread. Whether the master lacks a time that a program has set. */
+  /** By any thread. Whether the master lacks a time that a program has set. */
   public boolean hasUnsentTimes() {
     return files().stream().anyMatch(file -> file.buffer().hasUntoldMtime());
   }
 
-  /** Internal. By any thread. The same for all times that settling would not find again. */
+  /** By any thread. The same for all times that settling would not find again. */
   public boolean holdsTimes() {
     return table.contents().anyMatch(content -> content.file().buffer().timesNeedMaster());
   }
 
-  /** Internal. What a call on the bytes of this file waits for, if the master answers. */
+  /** What a call on the bytes of this file waits for, if the master answers. */
   public Awaited awaited(long inode) {
     FileWrites file = table.find(inode);
     boolean needsLease =
@@ -498,35 +496,33 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     changes.onEnded();
   }
 
-  /** Internal. Call this before the first change. */
+  /** Call this before the first change. */
   public void useTenure(Tenure tenure) {
     session.useTenure(tenure);
   }
 
   /**
-   * Internal. On the agent. The session has ended, and with it all leases, but an heir may follow
-   * (P32). Next comes {@link #onSessionInherited}, or else {@link #onSessionEnded}.
+   * On the agent. The session has ended, and with it all leases, but an heir may follow (P32). Next
+   * comes {@link #onSessionInherited}, or else {@link #onSessionEnded}.
    */
   public void onSessionExpired() {
     changes.onExpired();
   }
 
-  /**
-   * Internal. On the agent. An heir is open. It gets no lease before its file locks are decided.
-   */
+  /** On the agent. An heir is open. It gets no lease before its file locks are decided. */
   public void onSessionInherited(SessionReply opened, long openedNs) {
     changes.onInherited(opened, openedNs);
   }
 
   /**
-   * Internal. On the agent. The session goes on, but all work that was kept through the outage is
-   * lost. This comes before the renewal or grant that would let that work go on.
+   * On the agent. The session goes on, but all work that was kept through the outage is lost. This
+   * comes before the renewal or grant that would let that work go on.
    */
   public void onForfeited() {
     changes.onForfeited();
   }
 
-  /** Internal. On the agent. An operator has cleared locks, which ends the suspended work. */
+  /** On the agent. An operator has cleared locks, which ends the suspended work. */
   public void onTenureEnded() {
     changes.onCleared();
   }
@@ -568,7 +564,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return quota.volume().isLimited() || quota.hasAccounts();
   }
 
-  /** Internal. By any thread. This mount has removed a name of the file. */
+  /** By any thread. This mount has removed a name of the file. */
   public void onUnlinked(long inode) {
     FileWrites file = table.isOpen(inode) ? table.find(inode) : null;
     if (file != null) {
@@ -576,17 +572,17 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     }
   }
 
-  /** Internal. By any thread. Whether users, groups or directories have limits (P50). */
+  /** By any thread. Whether users, groups or directories have limits (P50). */
   public boolean hasAccounts() {
     return quota.hasAccounts();
   }
 
-  /** Internal. By any thread. Whether these accounts are far from their limits of files. */
+  /** By any thread. Whether these accounts are far from their limits of files. */
   public boolean tryCreateBehind(AccountIds ids) {
     return quota.tryCreateBehind(ids);
   }
 
-  /** Internal. By any thread. Charges writes to the accounts that these attributes name. */
+  /** By any thread. Charges writes to the accounts that these attributes name. */
   public boolean tryMoveAccounts(Attributes now) {
     FileWrites file = table.find(now.getInode());
     return file != null && file.accounts().take(now);
@@ -612,8 +608,8 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   // ---- end
 
   /**
-   * Internal. By a caller's thread. Hurries all post-ops and held times, and keeps the leases.
-   * Returns whether no post-op is left, so that settling would change no file's times.
+   * By a caller's thread. Hurries all post-ops and held times, and keeps the leases. Returns
+   * whether no post-op is left, so that settling would change no file's times.
    */
   public boolean tryFinishCycles() {
     return housekeeping.tryFinishCycles();
@@ -625,7 +621,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     tryClose();
   }
 
-  /** Internal. The same. Returns false if the members have not synced all writes in time. */
+  /** The same. Returns false if the members have not synced all writes in time. */
   public boolean tryClose() {
     return housekeeping.close();
   }

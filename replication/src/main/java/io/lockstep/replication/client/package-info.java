@@ -2,7 +2,5 @@
  * The door to the files of a mount. Callers use {@link io.lockstep.replication.client.FileContent},
  * which blocks their threads. {@link io.lockstep.replication.client.ReplicationClient} hears the
  * master and lockd, on the replication agent.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.replication.client;

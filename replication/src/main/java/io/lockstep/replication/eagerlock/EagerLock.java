@@ -358,7 +358,7 @@ public final class EagerLock {
     return held.id();
   }
 
-  /** Internal. An id under which the exclusive lease that is held can be taken anew (P33). */
+  /** An id under which the exclusive lease that is held can be taken anew (P33). */
   public long nextLease() {
     Check.that(held.mode() == Mode.EXCLUSIVE, "no lease to take anew: %s", this);
     asked.ask(Mode.EXCLUSIVE);

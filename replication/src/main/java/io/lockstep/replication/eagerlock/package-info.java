@@ -2,7 +2,5 @@
  * Decides when a mount takes and releases the lease of a file, and which operations run under it
  * (I2). Pure: no clock, no thread. Events come in, effects come out. Confined to the replication
  * agent in production.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.replication.eagerlock;

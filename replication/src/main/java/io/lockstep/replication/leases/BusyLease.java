@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * Delays the recall of a file's lease for its {@link HoldingTime} (P42). To the rest of the mount,
  * that looks like a slow network.
  *
- * <p>Internal. Confined to the replication agent, but for what says otherwise.
+ * <p>Confined to the replication agent, but for what says otherwise.
  */
 public final class BusyLease {
   private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(2);

@@ -30,12 +30,12 @@ public interface EagerLockHooks {
     return CoherenceRules.PRODUCTION;
   }
 
-  /** Internal. Smaller writes are not relayed (P44): they cost more in latency than in bytes. */
+  /** Smaller writes are not relayed (P44): they cost more in latency than in bytes. */
   default int stagedBytesMin() {
     return 256 << 10;
   }
 
-  /** Internal. How many files may have a lease or work before idle ones make room. */
+  /** How many files may have a lease or work before idle ones make room. */
   default long activeFilesMax() {
     return Pool.ACTIVE_FILES.capacity();
   }

@@ -155,7 +155,7 @@ public final class FileLease implements LeaseChannel.Holder {
     idle.onRead();
   }
 
-  /** Internal. By any thread. A program locks or unlocks the file. */
+  /** By any thread. A program locks or unlocks the file. */
   public void onFileLock(boolean toWrite) {
     busy.onFileLock();
     turns.onFileLock(toWrite);
@@ -165,17 +165,17 @@ public final class FileLease implements LeaseChannel.Holder {
     return hooks.coherence();
   }
 
-  /** Internal. See {@link EagerLockHooks#stagedBytesMin}. */
+  /** See {@link EagerLockHooks#stagedBytesMin}. */
   public int stagedBytesMin() {
     return hooks.stagedBytesMin();
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public KeptLease suspension() {
     return suspension;
   }
 
-  /** Internal. The reads that wait for a member. An outage interrupts them. */
+  /** The reads that wait for a member. An outage interrupts them. */
   public Map<ReadRunner.Listener, ReadRunner> reads() {
     return ops.reads();
   }
@@ -184,7 +184,7 @@ public final class FileLease implements LeaseChannel.Holder {
     return demand;
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public BusyLease busy() {
     return busy;
   }
@@ -346,7 +346,7 @@ public final class FileLease implements LeaseChannel.Holder {
     }
   }
 
-  /** Internal. Fails the changes that wait for the lease, because they may rely on a lost lock. */
+  /** Fails the changes that wait for the lease, because they may rely on a lost lock. */
   public void failWaitingChanges() {
     for (LockOp<?> op : ops.copy()) {
       if (!op.running && op.kind != Kind.READ) {
@@ -368,7 +368,7 @@ public final class FileLease implements LeaseChannel.Holder {
     }
   }
 
-  /** Internal. Whether it needs {@link #onTick} even without an operation. */
+  /** Whether it needs {@link #onTick} even without an operation. */
   public boolean isRestless() {
     return outages.isRestless();
   }
@@ -498,8 +498,8 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   /**
-   * Internal. Another mount has asked for the size of this closed file, and will probably open it
-   * next. Returns true if the release of the lease will answer that question (P42).
+   * Another mount has asked for the size of this closed file, and will probably open it next.
+   * Returns true if the release of the lease will answer that question (P42).
    */
   public boolean tryHandOver(long lease) {
     return isHeldAs(lease) && !busy.tryKeep(lease) && onRecall(lease, false);
@@ -550,7 +550,7 @@ public final class FileLease implements LeaseChannel.Holder {
     return messages().reclaimItem(Convert.message(lock.token()), grantedEpoch);
   }
 
-  /** Internal. Whether this lease is held and valid, and nothing has begun to end it. */
+  /** Whether this lease is held and valid, and nothing has begun to end it. */
   public boolean isUndisturbed(long lease) {
     return isHeldAs(lease) && lock.state() != State.DRAINING && session.isLeaseValid();
   }
@@ -571,7 +571,7 @@ public final class FileLease implements LeaseChannel.Holder {
     outages.lose();
   }
 
-  /** Internal. Other mounts may get the file. A lease that carries work is only suspended (P33). */
+  /** Other mounts may get the file. A lease that carries work is only suspended (P33). */
   public void onExpired() {
     outages.onExpired();
   }
@@ -584,8 +584,8 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   /**
-   * Internal. The caller of this operation has given up. A change that is under way may still
-   * happen, so nothing more is read or confirmed under this lease (I10).
+   * The caller of this operation has given up. A change that is under way may still happen, so
+   * nothing more is read or confirmed under this lease (I10).
    */
   public void letGoAfter(LockOp<?> op) {
     if (op.running && op.isChange() && lock.held() != null) {

@@ -41,7 +41,7 @@ public final class IdleLease {
     this.lastReadNs = session.nowNs();
   }
 
-  /** Internal. By any thread. How many leases a mount with this heap keeps at most. */
+  /** By any thread. How many leases a mount with this heap keeps at most. */
   public static int keptMax(long heapBytes) {
     return (int) Math.min(REPORTED_MAX, heapBytes / HEAP_BYTES_PER_LEASE);
   }
@@ -109,7 +109,7 @@ public final class IdleLease {
   }
 
   /**
-   * Internal. Ends the least recently used idle leases beyond this count, even before their time.
+   * Ends the least recently used idle leases beyond this count, even before their time.
    *
    * @param held all leases of a mount
    */

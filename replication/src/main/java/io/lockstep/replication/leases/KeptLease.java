@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * decides. This class gives it the events, and executes its effects on lockd, the kernel, the kept
  * work and the segments.
  *
- * <p>Internal. Confined to the replication agent, but for what says otherwise.
+ * <p>Confined to the replication agent, but for what says otherwise.
  */
 public final class KeptLease implements Pausable {
 

@@ -4,8 +4,7 @@ import io.lockstep.core.Token;
 import io.lockstep.wire.message.Attributes;
 
 /**
- * What a mount has accepted for one object, and keeps through an outage (P33). Internal. Called on
- * the agent.
+ * What a mount has accepted for one object, and keeps through an outage (P33). Called on the agent.
  */
 public interface KeptWork {
   /** Whether there are bytes or times that only this mount has. */

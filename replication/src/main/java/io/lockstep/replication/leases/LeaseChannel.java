@@ -222,7 +222,7 @@ public final class LeaseChannel {
     }
   }
 
-  /** Internal. The same for any term, to learn which paused leases lockd still has (P33). */
+  /** The same for any term, to learn which paused leases lockd still has (P33). */
   public void report(long term, Supplier<List<? extends Holder>> holders) {
     lockdTerm = Math.max(lockdTerm, term);
     if (reclaiming) {

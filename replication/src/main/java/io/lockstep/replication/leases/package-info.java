@@ -2,7 +2,5 @@
  * The leases of files: when the mount asks lockd for one, what runs under it, and when it goes
  * back. {@link io.lockstep.replication.eagerlock.EagerLock} decides, and {@link
  * io.lockstep.replication.leases.FileLease} executes. Confined to the replication agent.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.replication.leases;

@@ -193,7 +193,7 @@ public final class Members {
     };
   }
 
-  /** Internal. From now on, reads go to these members of the set only if no other one answers. */
+  /** From now on, reads go to these members of the set only if no other one answers. */
   public void avoid(long set, List<Integer> members) {
     avoidedBySet.compute(set, (same, before) -> members.isEmpty() ? null : members);
   }
@@ -228,8 +228,8 @@ public final class Members {
   }
 
   /**
-   * Internal. Whether a read that was sent at this time probably only waits for the link, or for
-   * other clients.
+   * Whether a read that was sent at this time probably only waits for the link, or for other
+   * clients.
    */
   public boolean isQueued(SetView view, int member, long sentNs) {
     return readsAt(view, member).transfers().isQueued(sentNs, configs.nowNs())
@@ -350,8 +350,8 @@ public final class Members {
   }
 
   /**
-   * Internal. As {@link #read}, for a caller that waits for {@code answered} next. A lone reader of
-   * small pieces receives its answer itself (P49), so this may block for up to {@code timeoutNs}.
+   * As {@link #read}, for a caller that waits for {@code answered} next. A lone reader of small
+   * pieces receives its answer itself (P49), so this may block for up to {@code timeoutNs}.
    */
   public void readAwaited(
       SetView view,

@@ -2,10 +2,7 @@ package io.lockstep.replication.members;
 
 import java.util.function.BooleanSupplier;
 
-/**
- * The lease of a change, as its transaction sees it in an outage (P33). Internal. Called on the
- * agent.
- */
+/** The lease of a change, as its transaction sees it in an outage (P33). Called on the agent. */
 public interface Pausable {
   /** Whether nothing may be sent or confirmed under the lease just now. */
   boolean isPaused();

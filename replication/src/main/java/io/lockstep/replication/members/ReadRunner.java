@@ -88,7 +88,7 @@ public final class ReadRunner {
     }
   }
 
-  /** Internal. Ends with STALE_LEASE, without waiting for the members. */
+  /** Ends with STALE_LEASE, without waiting for the members. */
   public void interrupt() {
     if (!done) {
       end(ErrorCode.STALE_LEASE, Reply.getDefaultInstance(), Payload.EMPTY);

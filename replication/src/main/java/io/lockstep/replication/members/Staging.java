@@ -12,8 +12,8 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * Internal. The payload of one write, which travels to the members ahead of its transaction (P44).
- * Confined to the replication agent.
+ * The payload of one write, which travels to the members ahead of its transaction (P44). Confined
+ * to the replication agent.
  */
 public final class Staging {
   enum State {

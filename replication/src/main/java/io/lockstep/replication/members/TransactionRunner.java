@@ -43,7 +43,7 @@ public final class TransactionRunner {
       return false;
     }
 
-    /** Internal. Null for a request that needs no lease, and may be executed twice. */
+    /** Null for a request that needs no lease, and may be executed twice. */
     default @Nullable Pausable lease() {
       return null;
     }
@@ -63,7 +63,7 @@ public final class TransactionRunner {
       return false;
     }
 
-    /** Internal. Null unless the payload has travelled ahead of this write (P44). */
+    /** Null unless the payload has travelled ahead of this write (P44). */
     default @Nullable Staging staging() {
       return null;
     }

@@ -52,8 +52,8 @@ public final class Transactions {
   }
 
   /**
-   * Internal. Sends a payload ahead of its transaction, which must follow once the staging is no
-   * longer under way. Returns null if the payload is better sent directly.
+   * Sends a payload ahead of its transaction, which must follow once the staging is no longer under
+   * way. Returns null if the payload is better sent directly.
    *
    * @param onSettled runs when the staging is no longer under way, but not before this returns
    */
@@ -70,17 +70,17 @@ public final class Transactions {
     return config.open() && !config.isWritable();
   }
 
-  /** Internal. The master hears too few members of these sets for a write. */
+  /** The master hears too few members of these sets for a write. */
   public void onSilent(Set<Long> sets) {
     running.forEach(transaction -> transaction.onSilent(sets));
   }
 
-  /** Internal. The transactions under this lease wait until it goes on, or is lost. */
+  /** The transactions under this lease wait until it goes on, or is lost. */
   public void onPaused(Pausable lease) {
     running.forEach(transaction -> transaction.onPaused(lease));
   }
 
-  /** Internal. Whether this mount gets nothing done in a set whose members the master hears. */
+  /** Whether this mount gets nothing done in a set whose members the master hears. */
   public boolean isStuck(long set) {
     Long lastNs = succeededNs.get(set);
     return (lastNs == null || session.nowNs() - lastNs >= STUCK_NS)
@@ -88,8 +88,8 @@ public final class Transactions {
   }
 
   /**
-   * Internal. {@code then} runs when all members have answered a request about this object. It is
-   * padded, so that it does not pass a link that loses writes (P8).
+   * {@code then} runs when all members have answered a request about this object. It is padded, so
+   * that it does not pass a link that loses writes (P8).
    */
   public void probe(FileId file, Runnable then) {
     SyncObjects.Builder sync = SyncObjects.newBuilder().setSet(file.set()).addInodes(file.inode());
@@ -104,7 +104,7 @@ public final class Transactions {
         done -> then.run());
   }
 
-  /** Internal. Has the members begin a sync of this object. Nothing relies on its outcome. */
+  /** Has the members begin a sync of this object. Nothing relies on its outcome. */
   public void syncAhead(FileId file) {
     SyncObjects.Builder sync = SyncObjects.newBuilder().setSet(file.set()).addInodes(file.inode());
     runAt(

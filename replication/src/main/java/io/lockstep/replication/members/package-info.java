@@ -1,7 +1,5 @@
 /**
  * Reaches the members of replica sets: who they are, transactions on all of them, and reads from
  * one. Confined to the replication agent, but for {@link io.lockstep.replication.members.Members}.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.replication.members;

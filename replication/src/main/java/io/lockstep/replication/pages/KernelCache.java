@@ -194,9 +194,9 @@ public final class KernelCache {
   }
 
   /**
-   * Internal. Waits until each drop of the node has ended, or sleeps on a locked page, which may be
-   * the caller's. A drop that was slow or was repeated goes on after its caller has stopped
-   * waiting. Called on a FUSE thread.
+   * Waits until each drop of the node has ended, or sleeps on a locked page, which may be the
+   * caller's. A drop that was slow or was repeated goes on after its caller has stopped waiting.
+   * Called on a FUSE thread.
    */
   public void awaitDrops(long node, long timeoutNs) {
     long begunNs = System.nanoTime();

@@ -66,12 +66,12 @@ public final class KernelPages {
     this.lateStores = new LateStores(session, new Mappings());
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public ReadGate gate() {
     return gate;
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public StorablePages storable() {
     return storable;
   }
@@ -82,7 +82,7 @@ public final class KernelPages {
     storable.onAllClosed();
   }
 
-  /** Internal. Says whether the lease is held only until its last operations are done. */
+  /** Says whether the lease is held only until its last operations are done. */
   public void onDraining(boolean now) {
     draining = now;
     if (!draining && afterFirst.isEmpty()) {
@@ -90,7 +90,7 @@ public final class KernelPages {
     }
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public LateStores lateStores() {
     return lateStores;
   }
@@ -120,7 +120,7 @@ public final class KernelPages {
     uses.incrementAndGet();
   }
 
-  /** Internal. Rises with each read and write of a caller. */
+  /** Rises with each read and write of a caller. */
   public long uses() {
     return uses.get();
   }
@@ -222,8 +222,8 @@ public final class KernelPages {
   }
 
   /**
-   * Internal. For a file without a lease: whether the kernel surely has neither pages nor stores of
-   * it. If only a drop is missing for that, one begins.
+   * For a file without a lease: whether the kernel surely has neither pages nor stores of it. If
+   * only a drop is missing for that, one begins.
    */
   public boolean tryEmpty() {
     if (lastDrops > 0 || !afterFirst.isEmpty() || lateStores.isInDoubt() || stores.mayArrive()) {

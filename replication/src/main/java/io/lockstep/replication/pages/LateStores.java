@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * next exclusive lease shows whether another mount has changed the file. If so, all write-backs
  * fail until the kernel has none of those pages left.
  *
- * <p>Internal. Confined to the replication agent, but for what says otherwise.
+ * <p>Confined to the replication agent, but for what says otherwise.
  */
 public final class LateStores {
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);

@@ -5,7 +5,7 @@ import io.lockstep.core.Range;
 /**
  * The size of the kernel's pages, in which it locks, reads and drops the bytes of a file. The
  * launcher tells it to a mount, because the JDK cannot ask. Simulated kernels have 4 KiB on every
- * machine. Internal. Immutable.
+ * machine. Immutable.
  */
 public final class PageSize {
   public static final int BYTES = Integer.getInteger("lockstep.pageBytes", 4096);

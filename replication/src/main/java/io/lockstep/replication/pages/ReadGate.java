@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * write-back while a truncation or a sync waits for that lease, so the drop could not even go on to
  * the other pages.
  *
- * <p>Internal. Confined to the replication agent, but for {@link #pass} and {@link #leave}.
+ * <p>Confined to the replication agent, but for {@link #pass} and {@link #leave}.
  */
 public final class ReadGate {
   /** How long a recall waits for stores through mappings. lockd ends the session after 60 s. */

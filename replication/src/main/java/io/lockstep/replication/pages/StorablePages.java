@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * exist only under the exclusive lease (P60): a read that fills them needs it, and {@link
  * KernelPages} keeps it until their stores have arrived.
  *
- * <p>Internal. Guarded by its atomic fields.
+ * <p>Guarded by its atomic fields.
  */
 public final class StorablePages {
   private final AtomicInteger fills = new AtomicInteger();

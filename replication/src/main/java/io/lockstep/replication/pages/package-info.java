@@ -6,7 +6,5 @@
  * replication agent, when the kernel has to drop them. {@link
  * io.lockstep.replication.pages.KernelCache} makes the calls into the kernel, on threads of its
  * own, because each may have to wait for a request.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.replication.pages;

@@ -69,7 +69,7 @@ public final class FileReads {
     return read(offset, target, ReceivedBytes.UNWANTED, step);
   }
 
-  /** Internal. The same for a step that may leave its bytes in {@code received}. */
+  /** The same for a step that may leave its bytes in {@code received}. */
   public int read(long offset, ByteBuffer target, ReceivedBytes received, Step step)
       throws Outcome {
     int total = 0;
@@ -84,7 +84,7 @@ public final class FileReads {
     return total;
   }
 
-  /** Internal. How many bytes {@link WholeFiles} would fetch. */
+  /** How many bytes {@link WholeFiles} would fetch. */
   public int fetchableBytes() {
     return quick.fetchableBytes();
   }
@@ -145,7 +145,7 @@ public final class FileReads {
     return readNow(offset, target, ReceivedBytes.UNWANTED, length, deadlineNs);
   }
 
-  /** Internal. The same, but the bytes may be in {@code received} instead. */
+  /** The same, but the bytes may be in {@code received} instead. */
   public int readNow(
       long offset, ByteBuffer target, ReceivedBytes received, int length, long deadlineNs)
       throws Outcome {

@@ -50,7 +50,7 @@ public final class ObjectReads {
     };
   }
 
-  /** Internal. Later reads wait for this epoch. */
+  /** Later reads wait for this epoch. */
   public void onEpochNamed(long set, long epoch) {
     named.merge(set, epoch, Math::max);
   }
@@ -119,7 +119,7 @@ public final class ObjectReads {
     return found.hasOffset() ? found.getOffset() : Long.MAX_VALUE;
   }
 
-  /** Internal. Asks a question whose answer has no payload. */
+  /** Asks a question whose answer has no payload. */
   public Reply ask(FileId object, ReadRunner.Question question) throws Outcome {
     return repeat(() -> askOnce(object, question));
   }

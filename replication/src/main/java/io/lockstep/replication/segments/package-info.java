@@ -2,7 +2,5 @@
  * Makes the pieces of a large file act as one (P26). Start at {@link
  * io.lockstep.replication.segments.SegmentedFile}. Calls run on their own threads, each under a
  * hold of the file's lease; the replication agent owns the holds.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.replication.segments;

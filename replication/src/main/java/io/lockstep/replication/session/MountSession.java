@@ -71,12 +71,10 @@ public final class MountSession {
     this.life = new SessionClock(times, nowNs());
   }
 
-  /** Internal. */
   public LostWrites lostWrites() {
     return lostWrites;
   }
 
-  /** Internal. */
   public FullSets fullSets() {
     return fullSets;
   }
@@ -224,17 +222,16 @@ public final class MountSession {
 
   // ---- the life of leases
 
-  /** Internal. */
   public Tenure tenure() {
     return tenure;
   }
 
-  /** Internal. See {@link Tenure#keepsWork}. */
+  /** See {@link Tenure#keepsWork}. */
   public boolean keepsWork() {
     return tenure.keepsWork();
   }
 
-  /** Internal. Call this before the first change. */
+  /** Call this before the first change. */
   public void useTenure(Tenure ofMount) {
     tenure = ofMount;
   }

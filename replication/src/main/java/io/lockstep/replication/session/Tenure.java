@@ -4,7 +4,7 @@ import java.util.function.Consumer;
 
 /**
  * What the files of a mount need to know of its session and its file locks to keep their work
- * through an outage (P32). Internal. Called on the agent, but for what says otherwise.
+ * through an outage (P32). Called on the agent, but for what says otherwise.
  */
 public interface Tenure {
   /** For a mount that loses its work when its leases run out. */

@@ -72,7 +72,7 @@ public final class Descriptor {
   private static final long NOWHERE = -1;
   private static final long ANYWHERE = -2;
 
-  /** Internal. See {@link #writer}. */
+  /** See {@link #writer}. */
   public static final int NO_WRITER = -1;
 
   private final boolean direct;
@@ -118,7 +118,6 @@ public final class Descriptor {
     return direct;
   }
 
-  /** Internal. */
   public ExpectedSync expectedSync() {
     return expectedSync;
   }
@@ -131,38 +130,37 @@ public final class Descriptor {
     return lossesSeen.getAndAccumulate(losses, Math::max) < losses;
   }
 
-  /** Internal. Whether there is a loss that no fsync of this descriptor has reported. */
+  /** Whether there is a loss that no fsync of this descriptor has reported. */
   public boolean takeLossAtFsync(long losses) {
     takeLoss(losses);
     return lossesSynced.getAndAccumulate(losses, Math::max) < losses;
   }
 
-  /** Internal. Whether it was open at a loss, also in an earlier process of the mount. */
+  /** Whether it was open at a loss, also in an earlier process of the mount. */
   public boolean wasOpenAtLoss(long losses) {
     return losses > lossesAtOpen || inheritedLoss;
   }
 
-  /** Internal. Whether there is a loss that no fstat has reported for this descriptor. */
+  /** Whether there is a loss that no fstat has reported for this descriptor. */
   public boolean takeLossAtStat(long losses) {
     return lossesStatted.getAndAccumulate(losses, Math::max) < losses;
   }
 
-  /** Internal. The thread that has last written or synced through this descriptor. */
+  /** The thread that has last written or synced through this descriptor. */
   public int writer() {
     return writer;
   }
 
-  /** Internal. */
   public void setWriter(int thread) {
     writer = thread;
   }
 
-  /** Internal. The next fsync reports a loss from before the open. */
+  /** The next fsync reports a loss from before the open. */
   public void oweEarlierLoss() {
     lossesSynced.set(lossesAtOpen - 1);
   }
 
-  /** Internal. The file was emptied, so losses from before the open no longer matter. */
+  /** The file was emptied, so losses from before the open no longer matter. */
   public void dropEarlierLoss() {
     lossesSynced.accumulateAndGet(lossesAtOpen, Math::max);
   }
@@ -206,7 +204,7 @@ public final class Descriptor {
     }
   }
 
-  /** Internal. How many bytes it has written from the start of the file on, without a gap. */
+  /** How many bytes it has written from the start of the file on, without a gap. */
   public long writtenFromStart() {
     return writtenFromStart.get();
   }
@@ -218,7 +216,7 @@ public final class Descriptor {
     return lossesSeen.get() < losses;
   }
 
-  /** Internal. Whether its next fsync reports a loss. */
+  /** Whether its next fsync reports a loss. */
   public boolean owesLossAtFsync(long losses) {
     return lossesSynced.get() < losses;
   }

@@ -58,7 +58,7 @@ public final class DirectWrite extends LockOp<Long> {
     this(file, offset, bytes, durability(sync), begun);
   }
 
-  /** Internal. What a write with or without O_SYNC waits for. */
+  /** What a write with or without O_SYNC waits for. */
   public static Durability durability(boolean sync) {
     return sync ? Durability.DATA_AND_TIMES : Durability.RECEIVED;
   }

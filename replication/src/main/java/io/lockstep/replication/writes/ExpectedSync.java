@@ -5,7 +5,7 @@ import io.lockstep.wire.message.Durability;
 /**
  * Guesses whether a descriptor's next direct write will be synced at once, as a database's log and
  * a virtual disk are. Such a write takes the sync along, which then needs no message. A wrong guess
- * costs one flush, and ends the guessing. Internal. Guarded by its own monitor.
+ * costs one flush, and ends the guessing. Guarded by its own monitor.
  */
 public final class ExpectedSync {
   /** So many writes in a row must each have been followed by a sync. */

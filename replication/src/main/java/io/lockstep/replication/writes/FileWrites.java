@@ -48,7 +48,7 @@ public final class FileWrites implements LeaseUser {
 
   private static final long UNTRIMMED = -1;
 
-  /** Internal. What the descriptors of an idle file still need of it. Immutable. */
+  /** What the descriptors of an idle file still need of it. Immutable. */
   public record Remains(
       Losses.Loss loss,
       boolean hadLoss,
@@ -142,12 +142,12 @@ public final class FileWrites implements LeaseUser {
     return losses;
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public SizeOwner owner() {
     return owner;
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public HeldAccounts accounts() {
     return cycles.accounts();
   }
@@ -175,12 +175,12 @@ public final class FileWrites implements LeaseUser {
     return cycles.piece();
   }
 
-  /** Internal. By any thread. Whether a loss would lock no later descriptor out (P45). */
+  /** By any thread. Whether a loss would lock no later descriptor out (P45). */
   public boolean sparesLaterOpens() {
     return sparesLaterOpens;
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public void setSparesLaterOpens(boolean spares) {
     sparesLaterOpens = spares;
   }
@@ -209,13 +209,12 @@ public final class FileWrites implements LeaseUser {
         && writeBack.isIdle();
   }
 
-  /** Internal. */
   public Remains remains() {
     return new Remains(
         losses.soFar(), losses.isAny(), sparesLaterOpens, capability, accounts().get());
   }
 
-  /** Internal. By any thread, before the first operation. */
+  /** By any thread, before the first operation. */
   public void resume(Remains before) {
     losses.resume(before.loss, before.hadLoss);
     sparesLaterOpens = before.sparesLaterOpens;
@@ -283,7 +282,7 @@ public final class FileWrites implements LeaseUser {
     }
   }
 
-  /** Internal. Whether the file had no name left when this mount returned with work for it. */
+  /** Whether the file had no name left when this mount returned with work for it. */
   public boolean wasDeletedInOutage() {
     return deletedInOutage;
   }
@@ -410,7 +409,7 @@ public final class FileWrites implements LeaseUser {
     trimmedSize = UNTRIMMED;
   }
 
-  /** Internal. By any thread. Whether a truncation to this size could free nothing. */
+  /** By any thread. Whether a truncation to this size could free nothing. */
   public boolean isTrimmedTo(long size) {
     return trimmedSize == size && !losses.isAny();
   }
@@ -628,7 +627,7 @@ public final class FileWrites implements LeaseUser {
     });
   }
 
-  /** Internal. Calls {@code then} with OK when the master has the times. */
+  /** Calls {@code then} with OK when the master has the times. */
   public void syncTimes(Consumer<ErrorCode> then) {
     timeSyncs++;
     tellOwn(told -> {

@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * The accounts in which a file's bytes count, as far as this mount knows (P50). A segment shares
- * them with its file. Internal. Guarded by its atomic and volatile fields.
+ * them with its file. Guarded by its atomic and volatile fields.
  */
 public final class HeldAccounts {
   private volatile AtomicReference<AccountIds> ids = new AtomicReference<>(AccountIds.NONE);

@@ -56,7 +56,7 @@ public final class Losses {
     deleted = true;
   }
 
-  /** Internal. The file had a loss before this object counted. */
+  /** The file had a loss before this object counted. */
   public void onEarlierLoss() {
     earlier = true;
   }
@@ -67,7 +67,6 @@ public final class Losses {
     earlier = wasAny;
   }
 
-  /** Internal. */
   public boolean isAny() {
     return earlier || soFar().count() > 0;
   }

@@ -5,7 +5,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.PieceLabel;
 import org.jspecify.annotations.Nullable;
 
-/** Tells a large file what happens to one of its pieces (P26). Called on the agent. Internal. */
+/** Tells a large file what happens to one of its pieces (P26). Called on the agent. */
 public interface PieceEvents {
   PieceEvents NONE = new PieceEvents() {};
 

@@ -9,8 +9,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Adds up by how much files had grown when the mount reported them to the master. The room of a
- * quota may lack the reports that were under way while it was asked for. Internal. Guarded by its
- * atomic fields.
+ * quota may lack the reports that were under way while it was asked for. Guarded by its atomic
+ * fields.
  */
 public final class ReportedGrowth {
   private final AtomicLong sentBytes = new AtomicLong();

@@ -4,7 +4,7 @@ import io.lockstep.core.ErrorCode;
 
 /**
  * What one call may do to one piece of a file (P26). It is asked under the lease of that piece,
- * just before the change is accepted. Any thread may call; no method blocks. Internal.
+ * just before the change is accepted. Any thread may call; no method blocks.
  */
 public interface Scope {
   Scope ANY = new Scope() {};

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Has the master change the layout of a file (P26). A layout decides the size, so I15 holds for it:
  * it goes through the one sender, while the head has a dirty mark. Its result are the new
- * attributes. Internal. Confined to the replication agent.
+ * attributes. Confined to the replication agent.
  */
 public final class SetLayout extends LockOp<Attributes> {
   private final FileWrites head;

@@ -16,8 +16,7 @@ import java.util.concurrent.CompletableFuture;
  * So each step that gives values up goes through {@link #handBack}, which first outdates those
  * answers.
  *
- * <p>Internal. Changed by the replication agent, or by the creator of a new file; read by any
- * thread.
+ * <p>Changed by the replication agent, or by the creator of a new file; read by any thread.
  */
 public final class SizeOwner {
   private enum Owner {

@@ -117,14 +117,14 @@ public final class WriteBack {
     }
   }
 
-  /** Internal. By any thread. */
+  /** By any thread. */
   public WriteWindow window() {
     return window;
   }
 
   /**
-   * Internal. By any thread. Other mounts will wait for all that is buffered during a delayed
-   * recall, so the writer must not get far ahead of the members (P42).
+   * By any thread. Other mounts will wait for all that is buffered during a delayed recall, so the
+   * writer must not get far ahead of the members (P42).
    */
   public void onBuffered(Written written) {
     window.onBuffered(written);

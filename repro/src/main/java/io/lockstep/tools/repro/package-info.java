@@ -2,7 +2,5 @@
  * Reproduces bugs of other systems. Real processes run the production classes, with one decision
  * changed through a constructor, under the same checkers as Lockstep. Production processes use
  * nothing from this package.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.tools.repro;

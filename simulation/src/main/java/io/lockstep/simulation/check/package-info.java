@@ -3,7 +3,5 @@
  * simulator, and also judge runs on real mounts. Start at {@link
  * io.lockstep.simulation.check.History}: the caller records what each client did and saw, with
  * times of one clock, and asks for the violations at the end.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.simulation.check;

@@ -147,7 +147,7 @@ public final class Cluster implements AutoCloseable {
     return mounts;
   }
 
-  /** Internal. A further mount, which is not among {@link #mounts}, and is not running yet. */
+  /** A further mount, which is not among {@link #mounts}, and is not running yet. */
   public MountNode newMount(String name) {
     return new MountNode(newHost(name), network, fibers, chance.stream(name), variants, masters);
   }

@@ -18,8 +18,7 @@ import java.util.Random;
 
 /**
  * The process of a mirror's service, which can crash and start again: one production {@link
- * MirrorWorker} after another. Internal. Confined to the thread of the simulation and the fibers of
- * its host.
+ * MirrorWorker} after another. Confined to the thread of the simulation and the fibers of its host.
  */
 public final class MirrorNode {
   private static final long PAUSE_NS = 500_000_000;

@@ -219,7 +219,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     start(Cluster.VOLUME);
   }
 
-  /** Internal. Whether the sessions from now on promise to change nothing, as a mirror wants. */
+  /** Whether the sessions from now on promise to change nothing, as a mirror wants. */
   public void readOnly(boolean value) {
     readOnly = value;
   }
@@ -243,17 +243,17 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     startProcess(volume, root);
   }
 
-  /** Internal. What the process of a mount with {@code handover} has noted. */
+  /** What the process of a mount with {@code handover} has noted. */
   public ShortcutNotes shortcuts() {
     return keeper.notes();
   }
 
-  /** Internal. Whether the mount is between two processes. */
+  /** Whether the mount is between two processes. */
   public boolean isTakingOver() {
     return takingOver;
   }
 
-  /** Internal. Hurries what is unsent, and says whether nothing is. Must run on a fiber. */
+  /** Hurries what is unsent, and says whether nothing is. Must run on a fiber. */
   public boolean isReadyForUpgrade() {
     return client.files().tryFinishCycles()
         && shortcuts().isClear()
@@ -261,8 +261,8 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   }
 
   /**
-   * Internal. Kills the process, and starts its successor at once. Returns false, and does nothing,
-   * if the successor would end the mount.
+   * Kills the process, and starts its successor at once. Returns false, and does nothing, if the
+   * successor would end the mount.
    */
   public boolean tryHandOver() {
     if (shortcuts().isHolding()) {

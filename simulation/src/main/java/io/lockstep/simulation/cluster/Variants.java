@@ -162,13 +162,13 @@ public final class Variants {
     return this;
   }
 
-  /** Internal. The members relay buffered writes of so many bytes or more (P44). */
+  /** The members relay buffered writes of so many bytes or more (P44). */
   public Variants withRelayFrom(int bytes) {
     stagedBytesMin = bytes;
     return this;
   }
 
-  /** Internal. Mounts send each copy themselves, as they do while a relay is paused. */
+  /** Mounts send each copy themselves, as they do while a relay is paused. */
   public Variants withoutRelay() {
     return withRelayFrom(Integer.MAX_VALUE);
   }

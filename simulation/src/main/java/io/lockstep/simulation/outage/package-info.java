@@ -5,7 +5,5 @@
  * io.lockstep.simulation.outage.OutageRound}.
  *
  * <p>Threads: the thread of the simulation, and its fibers.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.simulation.outage;

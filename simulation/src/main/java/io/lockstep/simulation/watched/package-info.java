@@ -4,7 +4,5 @@
  * io.lockstep.simulation.watched.WatchedFiles}. Instants are the numbers of events.
  *
  * <p>Threads: the thread of the simulation, and its fibers.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.simulation.watched;

@@ -2,7 +2,5 @@
  * The workloads: what applications do, and the models that judge what they see. A class named
  * {@code XWork} is the work of one application. Its {@code Board} holds what all applications
  * share, and is the part that joins a run. Confined to the thread of the simulation and its fibers.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.simulation.work;

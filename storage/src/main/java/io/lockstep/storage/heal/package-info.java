@@ -5,7 +5,5 @@
  * <p>Pure state machines: they take replies and return requests. {@code storage.server} carries the
  * requests out and confines each machine to its control agent. {@link
  * io.lockstep.storage.heal.TakenRanges} is confined to the disk agent of its object.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.storage.heal;

@@ -16,7 +16,7 @@ public sealed interface Decision {
    */
   record Admit(ObjectMarks marks, boolean persist) implements Decision {}
 
-  /** Internal. The marks from now on, where the request cannot have been refused. */
+  /** The marks from now on, where the request cannot have been refused. */
   default ObjectMarks admitted() {
     return ((Admit) this).marks();
   }

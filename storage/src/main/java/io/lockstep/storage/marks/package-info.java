@@ -4,7 +4,5 @@
  *
  * <p>Pure: values and functions, no thread owns anything here. {@code storage.store} keeps the
  * values, {@code storage.server} applies the rules.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.storage.marks;

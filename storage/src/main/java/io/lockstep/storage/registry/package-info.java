@@ -4,7 +4,5 @@
  *
  * <p>Pure: confined to the daemon's control agent, which makes each transition durable before it
  * acts on it.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.storage.registry;

@@ -3,7 +3,5 @@
  * io.lockstep.storage.repair.Question}, which has all decisions as tables.
  *
  * <p>Pure and immutable. The disk agent and {@code lockstep explore repair} carry the verdicts out.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.storage.repair;

@@ -5,7 +5,5 @@
  * checksums. The control agent owns the registry, configurations, registration, heal and settling.
  * Transport threads only hand requests over to the agents. Blocking syncs, scans and deletions run
  * on the I/O executor, and their results come back as messages.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.storage.server;

@@ -1,6 +1,6 @@
 package io.lockstep.storage.store;
 
-/** What a look at one block has found. Internal. */
+/** What a look at one block has found. */
 public enum BlockState {
   /** Nothing speaks against it. */
   SOUND,

@@ -15,7 +15,7 @@ import ru.serce.jnrfuse.ErrorCodes;
  * JDK has no such call, and hides its descriptors. So the files that were read last are open a
  * second time, which also keeps their read-ahead going.
  *
- * <p>Internal. Confined to one disk agent.
+ * <p>Confined to one disk agent.
  */
 public final class CachedReads {
   /** The system call. */

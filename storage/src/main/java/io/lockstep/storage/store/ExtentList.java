@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * extents: a line for each run of bytes that is no hole: OBJECT OFFSET LENGTH FILE
  * </pre>
  *
- * <p>Internal. Immutable.
+ * <p>Immutable.
  */
 public record ExtentList(Layers layers, ReplicaDirectory directories, long set) {
   private static final Logger LOG = LoggerFactory.getLogger(ExtentList.class);

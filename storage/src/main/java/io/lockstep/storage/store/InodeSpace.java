@@ -25,7 +25,7 @@ import ru.serce.jnrfuse.struct.Statvfs;
  * members had room for can be settled. Immutable.
  */
 public final class InodeSpace {
-  /** The system call; the JDK has none. Internal. */
+  /** The system call; the JDK has none. */
   public interface Calls {
     int statvfs(String path, @Out Pointer fields);
   }

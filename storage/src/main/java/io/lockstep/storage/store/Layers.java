@@ -315,7 +315,7 @@ public final class Layers {
     whenRegrouped.accept(map.family());
   }
 
-  /** Internal. The family may have blocks to free. */
+  /** The family may have blocks to free. */
   public void onReleased(Family family) {
     whenReleased.accept(family);
   }

@@ -112,7 +112,7 @@ public final class ObjectAudit {
     }
   }
 
-  /** Internal. The same, and no failure leaves a hole in the block's place. Needs level 6. */
+  /** The same, and no failure leaves a hole in the block's place. Needs level 6. */
   public boolean restoreBlockSafely(long block, ByteBuffer bytes) throws IOException, Outcome {
     FreedBlock freed = backing.freedBlock();
     ByteBuffer whole = ByteBuffer.allocate(BLOCK).put(bytes.duplicate()).clear();
@@ -189,7 +189,7 @@ public final class ObjectAudit {
     return hashes(offset, blocks, (block, bytes) -> {});
   }
 
-  /** Internal. The same, and passes on the checksum of each block. */
+  /** The same, and passes on the checksum of each block. */
   public BlockHashes hashesOnDisk(long offset, int blocks, IntConsumer onSum) throws Outcome {
     return hashes(
         offset, blocks, (block, bytes) -> onSum.accept(BlockChecks.paddedSum(bytes.duplicate())));

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
  * a failed write-back in the inode, and may drop the inode of a closed file. A later sync would
  * then succeed.
  *
- * <p>Internal. Confined to one disk agent.
+ * <p>Confined to one disk agent.
  */
 public final class OpenFiles {
   private static final int UNSYNCED_MAX = 32_768;

@@ -75,7 +75,6 @@ public final class RocksRows implements RowStore {
     this(directory, 16 * MEBIBYTE);
   }
 
-  /** Internal. */
   public RocksRows(Path directory, long cacheBytes) throws IOException {
     cache = new LRUCache(cacheBytes, /* numShardBits= */ 2, /* strictCapacityLimit= */ false, 0.5);
     options =

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
-/** Writes a new file in which blocks of zeros are holes. Internal. Confined to its maker. */
+/** Writes a new file in which blocks of zeros are holes. Confined to its maker. */
 public final class SparseFile implements AutoCloseable {
   private static final int BLOCK = Limits.BLOCK_BYTES;
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(BLOCK);

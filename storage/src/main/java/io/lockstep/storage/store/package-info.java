@@ -24,7 +24,5 @@
  * DIR/metadata-backups/      the master's automatic backups: see BackupDirectory
  * DIR/quarantine/            what a scan or verify removed, each with a file that says why
  * </pre>
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.storage.store;

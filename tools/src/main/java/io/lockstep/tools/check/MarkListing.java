@@ -38,10 +38,7 @@ public final class MarkListing {
     return all.stream().sorted(ORDER).toList();
   }
 
-  /**
-   * Internal. The same in bounded memory. The segments of a large file are beside it only within a
-   * part.
-   */
+  /** The same in bounded memory. The segments of a large file are beside it only within a part. */
   public void listInParts(Consumer<List<MarkedObject>> onPart) throws Outcome {
     MarkMerge<MemberView> merge = new MarkMerge<>(failure -> unasked.add(failure.getMessage()));
     for (MemberMessage member : config.getMembersList()) {

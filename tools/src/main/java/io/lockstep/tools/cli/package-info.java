@@ -1,7 +1,5 @@
 /**
  * The command line, with one small class per command. Everything here runs on the main thread and
  * ends with exit code 0 (done), 1 (failed) or 2 (misuse).
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.tools.cli;

@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * What a client may do. Internal. Immutable.
+ * What a client may do. Immutable.
  *
  * @param volumes by name; never empty
  */

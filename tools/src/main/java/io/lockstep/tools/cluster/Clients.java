@@ -11,7 +11,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Asks the leading master about the machines that only mount. Internal. Immutable. */
+/** Asks the leading master about the machines that only mount. Immutable. */
 public final class Clients {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(8);
 

@@ -65,7 +65,7 @@ public record ClusterDirectory(Path top) {
   public static final String MASTER = "master";
   public static final String MOUNT = "mount";
 
-  /** Internal. The role of the mirror service. */
+  /** The role of the mirror service. */
   public static final String MIRROR = "mirror";
 
   public static final List<String> STORAGES = List.of("storage-1", "storage-2", "storage-3");

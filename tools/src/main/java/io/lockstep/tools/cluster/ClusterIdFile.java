@@ -12,7 +12,7 @@ import java.util.List;
 
 /**
  * The id of a client's cluster, by which commands find its mounts. A server has that id in the
- * directories of its daemons. Internal. Immutable.
+ * directories of its daemons. Immutable.
  */
 public record ClusterIdFile(ClusterDirectory directory) {
   public Path file() {

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 
 /**
  * Turns the names of users or groups into numbers and back. It asks getent(1), so names from LDAP
- * and other services of this machine work, too. Internal. Immutable.
+ * and other services of this machine work, too. Immutable.
  */
 public enum NameService {
   USERS("user", "passwd"),

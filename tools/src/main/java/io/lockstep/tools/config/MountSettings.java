@@ -31,7 +31,7 @@ public record MountSettings(
     options = List.copyOf(options);
   }
 
-  /** Internal. Those of {@code lockstep mount} that mount the same again, quoted for a shell. */
+  /** Those of {@code lockstep mount} that mount the same again, quoted for a shell. */
   public String arguments() {
     // How the first command has waited must not make a later one wait without end.
     List<String> lasting =

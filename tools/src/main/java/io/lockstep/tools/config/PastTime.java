@@ -51,7 +51,7 @@ public final class PastTime {
   }
 
   /**
-   * Internal. Reads how far to look back: an age, or a time, which here stands for its beginning.
+   * Reads how far to look back: an age, or a time, which here stands for its beginning.
    *
    * @param name of the option, for the error message
    */

@@ -20,8 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Internal. Lets a leader pass the lead on before it stops, or when its disk is slow: Ratis commits
- * nothing that the leader has not flushed. Immutable.
+ * Lets a leader pass the lead on before it stops, or when its disk is slow: Ratis commits nothing
+ * that the leader has not flushed. Immutable.
  *
  * @param master of this process
  */

@@ -79,12 +79,12 @@ public final class MasterReporter implements Reporter {
             : MasterHealth.getDefaultInstance();
   }
 
-  /** Internal. Reports from now on whether this master is short of room (P47). */
+  /** Reports from now on whether this master is short of room (P47). */
   public void follow(MasterRoom own) {
     room = own;
   }
 
-  /** Internal. A probe of the disk has taken so long. On the thread that refreshes. */
+  /** A probe of the disk has taken so long. On the thread that refreshes. */
   public void onProbe(long tookNs, LeadPassing lead) {
     probesMs.add((int) TimeUnit.NANOSECONDS.toMillis(tookNs));
     if (probesMs.size() > LeadPassing.PROBES) {

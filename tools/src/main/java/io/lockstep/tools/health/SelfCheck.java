@@ -86,7 +86,7 @@ public final class SelfCheck {
     return onWaiting(Kind.MENDING, text);
   }
 
-  /** Internal. The same for any kind of reason. */
+  /** The same for any kind of reason. */
   public DownReason onWaiting(Kind kind, String text) {
     DownReason reason = reason(kind, text);
     lastWords.ifPresent(words -> words.write(reason));
@@ -177,7 +177,7 @@ public final class SelfCheck {
         + " s";
   }
 
-  /** Internal. Tells the masters of a change that cannot wait for the next regular report. */
+  /** Tells the masters of a change that cannot wait for the next regular report. */
   public void reportNow() {
     CompletableFuture<Boolean> _ = report();
   }

@@ -2,7 +2,5 @@
  * How a master or storage daemon watches its own disk and its start, and says why it is down.
  * {@code SelfCheck} is the door. The watches have threads of their own, since any other thread may
  * wait for the disk.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.tools.health;

@@ -1,6 +1,2 @@
-/**
- * Accepts the HTTP connections of metrics and of the console. Each port has one thread.
- *
- * <p>Internal: other programs must not use this package.
- */
+/** Accepts the HTTP connections of metrics and of the console. Each port has one thread. */
 package io.lockstep.tools.http;

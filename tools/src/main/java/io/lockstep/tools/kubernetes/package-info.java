@@ -2,7 +2,5 @@
  * The two programs that the chart {@code lockstep} runs on each storage node. {@code NodeMachine}
  * keeps the node's daemons running. {@code Steward} carries out the decisions of {@code
  * tools.turn}. Each is one loop on the main thread.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.tools.kubernetes;

@@ -55,7 +55,7 @@ public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
     }
   }
 
-  /** Internal. From now on, this machine runs the mirror service. Returns when that is ready. */
+  /** From now on, this machine runs the mirror service. Returns when that is ready. */
   public void addMirrorService() throws IOException, UserError, InterruptedException {
     LocalMirrorService service = new LocalMirrorService(cluster, progress);
     DirectoryLock lock = lock();

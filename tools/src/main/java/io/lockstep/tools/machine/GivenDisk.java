@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * A disk as the user names it: {@code DIR} or {@code DIR:CLASS}. Internal. Immutable.
+ * A disk as the user names it: {@code DIR} or {@code DIR:CLASS}. Immutable.
  *
  * @param diskClass absent if the user has named none; an empty text for {@code :none}
  */

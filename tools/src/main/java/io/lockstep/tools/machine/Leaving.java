@@ -19,9 +19,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/**
- * The ways in which this machine stops being part of a cluster. Internal. Confined to its caller.
- */
+/** The ways in which this machine stops being part of a cluster. Confined to its caller. */
 public record Leaving(LocalCluster cluster, Consumer<String> progress) {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(30);
 

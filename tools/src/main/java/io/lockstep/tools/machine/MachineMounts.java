@@ -28,7 +28,7 @@ import java.util.function.Consumer;
 
 /**
  * Ends the mounts of a machine when it stops, and mounts them again when it starts. Otherwise
- * programs would go on saving to the local disk below. Internal. Confined to its caller.
+ * programs would go on saving to the local disk below. Confined to its caller.
  */
 public final class MachineMounts {
   /**

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The masters that a cluster would have without one of them. Internal. Immutable.
+ * The masters that a cluster would have without one of them. Immutable.
  *
  * @param removedRuns whether that one answers
  * @param running the names of the others that answer

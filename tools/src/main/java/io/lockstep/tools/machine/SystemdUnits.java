@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Hands the daemons of a machine over to the package's units. Internal. Confined to its caller. */
+/** Hands the daemons of a machine over to the package's units. Confined to its caller. */
 public record SystemdUnits(LocalCluster cluster, Consumer<String> progress) {
   private static final Path DEFAULTS = Path.of("/etc/default/lockstep");
   private static final Path USUAL = Path.of("/root/.lockstep/machine");

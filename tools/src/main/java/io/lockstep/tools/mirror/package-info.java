@@ -1,7 +1,5 @@
 /**
  * The mirror service, and what it shares with the commands: the listing of mirrors, and the way to
  * a source. One thread watches the listing, and each mirrored volume has a thread of its own.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.tools.mirror;

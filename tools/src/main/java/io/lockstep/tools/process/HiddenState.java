@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Internal. Looks for Lockstep's own files below a mount point, which a mount would hide. */
+/** Looks for Lockstep's own files below a mount point, which a mount would hide. */
 public final class HiddenState {
   private HiddenState() {}
 

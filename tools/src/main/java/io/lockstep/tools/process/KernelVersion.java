@@ -8,7 +8,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Knows the kernels that a mount supports; see docs/kernels.md. Internal. Immutable. */
+/** Knows the kernels that a mount supports; see docs/kernels.md. Immutable. */
 public final class KernelVersion {
   private static final int[] OLDEST = {5, 15};
   private static final Pattern RELEASE = Pattern.compile("(\\d{1,4})\\.(\\d{1,4})");

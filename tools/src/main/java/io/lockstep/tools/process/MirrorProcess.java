@@ -7,7 +7,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** Runs the process {@code lockstep mirror run}. Internal. Immutable. */
+/** Runs the process {@code lockstep mirror run}. Immutable. */
 public final class MirrorProcess {
   private MirrorProcess() {}
 

@@ -113,7 +113,7 @@ public record MountFlags(
     return parse(mountPoint, options, unknown -> unknown.refusal(options));
   }
 
-  /** Internal. The same with another message about unknown options. */
+  /** The same with another message about unknown options. */
   public static MountFlags parse(
       Path mountPoint, List<String> options, Function<UnknownOptions, UserError> refusal)
       throws UserError {
@@ -206,7 +206,7 @@ public record MountFlags(
     prepare(LOG::warn);
   }
 
-  /** Internal. The same for a command that shows the warnings to its user. */
+  /** The same for a command that shows the warnings to its user. */
   public void prepare(Consumer<String> warn) throws UserError {
     try {
       Mount.prepare(mount);

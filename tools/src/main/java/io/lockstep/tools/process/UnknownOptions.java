@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 /**
  * The mount options that Lockstep does not know, mostly from a line that was written for NFS,
  * GlusterFS, CephFS or JuiceFS. One message names them all, with what to use instead, and with
- * options that work. Internal. Immutable.
+ * options that work. Immutable.
  */
 public record UnknownOptions(List<String> names) {
   /** The options that one text explains. */

@@ -2,7 +2,5 @@
  * The main code of each process of a cluster, and what a process needs from its machine: mount
  * point, log, shutdown. Threads belong to the parts that start them; the main thread only waits for
  * the end.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.tools.process;

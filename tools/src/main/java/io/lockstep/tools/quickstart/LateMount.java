@@ -24,7 +24,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** The option {@code bg}: a mount that comes when its cluster does. Internal. Immutable. */
+/** The option {@code bg}: a mount that comes when its cluster does. Immutable. */
 public record LateMount(MountSettings settings) {
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(5);
   private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(1);

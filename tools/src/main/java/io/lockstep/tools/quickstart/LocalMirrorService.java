@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 
 /**
  * Starts the mirror service of a machine or quickstart. The service keeps nothing on disk: its
- * empty directory only says that it runs here. Internal. Confined to its caller.
+ * empty directory only says that it runs here. Confined to its caller.
  */
 public record LocalMirrorService(LocalCluster cluster, Consumer<String> progress) {
   private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);

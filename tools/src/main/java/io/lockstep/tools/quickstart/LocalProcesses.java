@@ -229,7 +229,7 @@ public final class LocalProcesses {
     }
   }
 
-  /** Internal. The mounts of this cluster and user on this machine. */
+  /** The mounts of this cluster and user on this machine. */
   public List<ReadyFile> mounts() throws IOException {
     return MountRecord.ofCluster(ClusterDirectory.state(), clusterId());
   }

@@ -1,7 +1,5 @@
 /**
  * Runs a whole cluster on one machine in one directory, and records its processes so that later
  * commands find them. Runs on the caller's thread.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.tools.quickstart;

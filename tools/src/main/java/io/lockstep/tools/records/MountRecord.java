@@ -41,8 +41,8 @@ public final class MountRecord {
   }
 
   /**
-   * Internal. Writes the first ready file of the current process, and returns it. It has the usual
-   * name, from which scripts take the pid, unless another namespace has that: then it is {@code
+   * Writes the first ready file of the current process, and returns it. It has the usual name, from
+   * which scripts take the pid, unless another namespace has that: then it is {@code
    * PID@NAMESPACE.ready}.
    */
   public static Path add(Path state, ReadyFile mount) throws IOException {
@@ -73,7 +73,7 @@ public final class MountRecord {
     return note(state, pid, PidNamespace.ofProc(), ".lost");
   }
 
-  /** Internal. The same for a mount that may be of an earlier version. */
+  /** The same for a mount that may be of an earlier version. */
   public static Path lossOf(Path state, ReadyFile mount) {
     return note(state, mount.process().pid(), mount.pidNamespace(), ".lost");
   }
@@ -83,7 +83,7 @@ public final class MountRecord {
     return note(state, pid, PidNamespace.ofProc(), ".unfinished");
   }
 
-  /** Internal. The same for a mount that may be of an earlier version. */
+  /** The same for a mount that may be of an earlier version. */
   public static Path unfinishedOf(Path state, ReadyFile mount) {
     return note(state, mount.process().pid(), mount.pidNamespace(), ".unfinished");
   }

@@ -86,7 +86,7 @@ public record ProcessIdentity(long pid, long startTicks, String boot) {
     }
   }
 
-  /** Internal. Empty if this process has ended, or if a signal to its pid would reach another. */
+  /** Empty if this process has ended, or if a signal to its pid would reach another. */
   public Optional<ProcessHandle> handle() {
     return PidNamespace.ownsProc() && isAlive() ? ProcessHandle.of(pid) : Optional.empty();
   }

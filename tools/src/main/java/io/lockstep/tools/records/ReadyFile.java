@@ -93,7 +93,7 @@ public record ReadyFile(
         && ProcessIdentity.current().boot().equals(process.boot());
   }
 
-  /** Internal. The {@code arguments}, also of a mount whose version has noted none. */
+  /** The {@code arguments}, also of a mount whose version has noted none. */
   public String mountArguments() {
     return Objects.requireNonNullElseGet(
         arguments, () -> mount.volume() + " " + Shell.quote(address));

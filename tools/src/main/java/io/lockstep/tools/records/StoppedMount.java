@@ -19,7 +19,7 @@ import tools.jackson.core.JsonGenerator;
 
 /**
  * A mount that {@code cluster stop} has ended. Each has a file in {@code ~/.lockstep/stopped},
- * until a user mounts or unmounts its directory. Internal. Immutable.
+ * until a user mounts or unmounts its directory. Immutable.
  *
  * @param machine the directory of the machine whose start mounts it again
  * @param arguments those of {@code lockstep mount}, quoted for a shell

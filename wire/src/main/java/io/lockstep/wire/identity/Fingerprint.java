@@ -7,7 +7,7 @@ import java.security.cert.X509Certificate;
 /**
  * Computes the SHA-256 of a certificate, which every process with TLS needs. It is apart from
  * {@link Authority}, because loading that class makes the JVM check the signatures of Bouncy
- * Castle's jars, which is slow. Internal. Immutable.
+ * Castle's jars, which is slow. Immutable.
  */
 public final class Fingerprint {
   private Fingerprint() {}

@@ -92,7 +92,7 @@ public final class KeyRequest {
     return new CertifiedKey(key, certificate, authority);
   }
 
-  /** The same with what a master has issued. Throws BAD_REQUEST if that is damaged. Internal. */
+  /** The same with what a master has issued. Throws BAD_REQUEST if that is damaged. */
   public CertifiedKey with(CertificateReply issued) throws Outcome {
     return with(
         CertifiedKey.certificate(issued.getCertificate().toByteArray()),

@@ -4,7 +4,5 @@
  *
  * <p>A certificate names its holder in the subject (CN), and has one URI for each {@link
  * io.lockstep.wire.identity.Grant}. Keys are on the curve P-256. Classes here are immutable.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.wire.identity;

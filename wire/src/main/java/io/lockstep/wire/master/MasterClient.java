@@ -124,7 +124,7 @@ public final class MasterClient implements Peer, AutoCloseable {
     this.sequences = sequences;
   }
 
-  /** Internal. The addresses of all masters, as the leader has last told them. */
+  /** The addresses of all masters, as the leader has last told them. */
   public List<String> masters() {
     return way.leader().addresses();
   }
@@ -134,14 +134,12 @@ public final class MasterClient implements Peer, AutoCloseable {
     way.leader().alsoTry(addresses);
   }
 
-  /** Internal. A client for the next session, which goes on with the sequence numbers (P32). */
+  /** A client for the next session, which goes on with the sequence numbers (P32). */
   public MasterClient next() {
     return new MasterClient(way, times, sequences);
   }
 
-  /**
-   * Internal. Asks for a tenure, and lets changes outlast the session. Call this before it opens.
-   */
+  /** Asks for a tenure, and lets changes outlast the session. Call this before it opens. */
   public void bePatient(Succession ofMount) {
     succession = ofMount;
   }
@@ -175,7 +173,7 @@ public final class MasterClient implements Peer, AutoCloseable {
     waiting = calls;
   }
 
-  /** Internal. Sets who adds the files whose lost writes no fsync has reported. */
+  /** Sets who adds the files whose lost writes no fsync has reported. */
   public void setLostFiles(Supplier<List<LostFile>> files) {
     lostFiles = files;
   }

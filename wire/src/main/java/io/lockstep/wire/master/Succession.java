@@ -6,7 +6,7 @@ import io.lockstep.wire.message.Request;
  * Says under which session the changes of a mount go on (P32). A change that meets the end of its
  * session waits for the heir, and keeps its sequence number: the heir has the answers (P11).
  *
- * <p>Internal. Changed on the mount's agent; any thread may read it.
+ * <p>Changed on the mount's agent; any thread may read it.
  */
 public final class Succession {
   /** The sessions that share one history of changes. */

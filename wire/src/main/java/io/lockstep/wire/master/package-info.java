@@ -4,7 +4,5 @@
  *
  * <p>Start reading at {@link io.lockstep.wire.master.MasterClient}. Calls begin on the caller's
  * thread; repeats, renewals and listeners run on the client's agent.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.wire.master;

@@ -7,7 +7,7 @@ import java.net.UnknownHostException;
 import java.util.List;
 import java.util.function.Predicate;
 
-/** Internal. Chooses among the addresses of a name the one to listen on. Immutable. */
+/** Chooses among the addresses of a name the one to listen on. Immutable. */
 public final class ListenAddress {
   private ListenAddress() {}
 

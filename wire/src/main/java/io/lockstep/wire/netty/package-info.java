@@ -46,7 +46,5 @@
  *
  * <p>The proofs show that both sides know the secret of the cluster. With certificates, TLS has
  * shown more already, and the fingerprint of the cluster's authority takes the place of the secret.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.wire.netty;

@@ -6,7 +6,7 @@ import java.util.List;
 
 /**
  * The accounts in which an inode counts (P50): those of its user, its group and its tag. An account
- * is one number, with its kind in the top byte. Internal. Immutable.
+ * is one number, with its kind in the top byte. Immutable.
  *
  * @param directory 0 = the inode has no tag
  */

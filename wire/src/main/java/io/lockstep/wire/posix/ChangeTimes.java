@@ -4,7 +4,7 @@ import io.lockstep.core.FeatureLevel;
 
 /**
  * Tells a time that is a little ahead, and must be passed, from one that a wrong clock has left,
- * and must be replaced (P27). Internal. Immutable.
+ * and must be replaced (P27). Immutable.
  */
 public final class ChangeTimes {
   /** Far more than a mount's estimate of the cluster's time can be ahead. */

@@ -7,7 +7,7 @@ import io.lockstep.wire.message.SetAttributes;
 
 /**
  * The flags of chattr(1) that an inode has, and what they allow (P28). They hold for every caller,
- * also for root. Internal. Immutable.
+ * also for root. Immutable.
  *
  * @param bits with the values of Linux, as they are stored
  */

@@ -10,8 +10,7 @@ import java.util.stream.Stream;
 /**
  * Tells the segments that truncations have cut off from later ones at the same offsets (P26). Inode
  * numbers rise, so a cut is an offset and a number. It replaces all earlier cuts at or behind its
- * offset, and the list grows only while each truncation leaves more than the one before. Internal.
- * Immutable.
+ * offset, and the list grows only while each truncation leaves more than the one before. Immutable.
  */
 public final class SegmentCuts {
   /** The cuts of one file. They are part of its attributes, and of the label of its head. */

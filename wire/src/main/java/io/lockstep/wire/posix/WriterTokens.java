@@ -8,7 +8,7 @@ import io.lockstep.wire.message.TokenMessage;
 
 /**
  * Keeps the newest token under which a mount has changed a file (P33). That is the size token,
- * except after settling or a write to a segment, so it is stored only then. Internal. Immutable.
+ * except after settling or a write to a segment, so it is stored only then. Immutable.
  */
 public final class WriterTokens {
   private WriterTokens() {}

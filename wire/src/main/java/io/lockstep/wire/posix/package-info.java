@@ -2,7 +2,5 @@
  * What POSIX says about names and attributes. The master executes changes with these rules, and a
  * mount uses the same ones for the changes that it answers itself (P18). Pure: no class has shared
  * state.
- *
- * <p>Released: other programs may use what a release has offered here.
  */
 package io.lockstep.wire.posix;

@@ -1,7 +1,5 @@
 /**
  * Answers queries and changes of names, and deletes files that have none left. Queries run on their
  * pool, changes are answered on the log's updater thread, and deleting runs on the master agent.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.metadata.server.names;

@@ -1,7 +1,5 @@
 /**
  * Keeps the metadata from growing while no majority of the masters has room (P47). The master agent
  * begins and ends that state, and the threads of requests read it.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.metadata.server.room;

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The leader's work for the limits of users, groups and directories (P50). It has the log count and
  * tag in steps, whose position the store keeps. It also keeps finding the {@link TightAccounts} of
- * each volume, and tells them to mounts and operators. Internal. Confined to the master agent.
+ * each volume, and tells them to mounts and operators. Confined to the master agent.
  */
 public final class AccountKeeper {
   /** The steps double from this size on, so that the simulator's few files take several, too. */

@@ -227,7 +227,7 @@ public final class OpenTable {
     }
   }
 
-  /** Internal. False if the session is known not to have the inode open. */
+  /** False if the session is known not to have the inode open. */
   public boolean mayBeOpen(long id, long inode) {
     lock.lock();
     try {

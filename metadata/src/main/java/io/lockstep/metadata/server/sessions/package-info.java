@@ -1,7 +1,5 @@
 /**
  * The sessions of mounts, with their open files and delegated directories. The master agent
  * decides; tables that other threads read have their own lock.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.metadata.server.sessions;

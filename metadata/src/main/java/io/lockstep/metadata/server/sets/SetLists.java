@@ -22,7 +22,7 @@ import java.util.function.Consumer;
 /**
  * Tells the members of a replica set which other sets their volume has, before one of their files
  * gets a segment (P31). A master that is restored from an older backup learns from them what it
- * lacks. That costs one round for each new set or epoch. Internal. Confined to the master agent.
+ * lacks. That costs one round for each new set or epoch. Confined to the master agent.
  */
 public final class SetLists {
   private static final int ROUNDS_MAX = 4096;

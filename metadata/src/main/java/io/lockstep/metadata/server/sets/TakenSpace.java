@@ -9,8 +9,8 @@ import java.util.List;
 
 /**
  * Adds up the room that one replica of a volume takes, from what the daemons have measured and sent
- * with their heartbeats. Of each set it takes the largest replica in step. Internal. Confined to
- * the master agent.
+ * with their heartbeats. Of each set it takes the largest replica in step. Confined to the master
+ * agent.
  */
 public final class TakenSpace {
   private static final long UNKNOWN = -1;

@@ -1,7 +1,5 @@
 /**
  * Makes, reads, reverts and clones snapshots, and has the members copy objects for them. Reads run
  * on the pool for queries, all else on the master agent.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.metadata.server.snapshots;

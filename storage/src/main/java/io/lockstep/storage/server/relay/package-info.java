@@ -1,7 +1,5 @@
 /**
  * Keeps the bytes of writes that mounts have sent ahead, and passes them to the next member (P44).
  * Nothing here touches the disk. It runs on the threads of the transport.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.storage.server.relay;

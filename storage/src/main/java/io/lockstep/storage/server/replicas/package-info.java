@@ -1,7 +1,5 @@
 /**
  * The upkeep of the daemon's replicas: their configuration, counts and cleanup, and the
  * registration with the master. The control agent decides, and the I/O executor does what blocks.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.storage.server.replicas;

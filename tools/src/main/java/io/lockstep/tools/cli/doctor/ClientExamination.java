@@ -37,7 +37,7 @@ import java.util.concurrent.CompletableFuture;
 /**
  * Collects what is wrong with a machine that only mounts: with its certificate, its way to each
  * master and storage daemon, and this user's mounts. A client may not ask for the state of the
- * cluster. Internal. Confined to its caller.
+ * cluster. Confined to its caller.
  */
 public final class ClientExamination {
   private static final String ON_SERVER = "run lockstep doctor on a server of the cluster";

@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Finds certificates that have expired, or soon will. Internal. Immutable. */
+/** Finds certificates that have expired, or soon will. Immutable. */
 public final class ExpiryFindings {
   /** A running mount would have renewed the certificate two days earlier. */
   private static final Duration SOON = Duration.ofDays(28);

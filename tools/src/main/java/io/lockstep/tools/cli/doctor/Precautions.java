@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** What is no fault today, but would make a later one costly. Internal. Immutable. */
+/** What is no fault today, but would make a later one costly. Immutable. */
 public final class Precautions {
   /** Each costs a request. */
   private static final int VOLUMES_MAX = 50;

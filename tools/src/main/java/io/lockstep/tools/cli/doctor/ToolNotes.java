@@ -16,8 +16,7 @@ import java.util.stream.Stream;
 
 /**
  * Finds the tools of this machine that treat a mount wrongly, because they do not know its type.
- * None of that is a fault of the cluster. A file that cannot be read gives no note. Internal.
- * Immutable.
+ * None of that is a fault of the cluster. A file that cannot be read gives no note. Immutable.
  */
 public final class ToolNotes {
   private static final String MANUAL = "; see docs/system-tools.md";

@@ -108,7 +108,7 @@ public final class ClusterOptions {
     return find(false);
   }
 
-  /** Internal. The same for a destructive command, as in {@link #connectToDestroy}. */
+  /** The same for a destructive command, as in {@link #connectToDestroy}. */
   public ClusterAddress findToDestroy() throws UserError {
     return find(true);
   }

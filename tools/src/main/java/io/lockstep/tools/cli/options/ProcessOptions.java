@@ -3,7 +3,7 @@ package io.lockstep.tools.cli.options;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
 
-/** The ready file, log file and stop condition of a process. Internal. Confined to its command. */
+/** The ready file, log file and stop condition of a process. Confined to its command. */
 public final class ProcessOptions {
   @Option(
       names = "--ready-file",

@@ -11,7 +11,7 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
-/** The options that set or change the rights of a client. Internal. Confined to its command. */
+/** The options that set or change the rights of a client. Confined to its command. */
 public final class RightsOptions {
   /** Each is a part of the client's certificate, and so of every handshake. */
   private static final int VOLUMES_MAX = 64;

@@ -28,7 +28,7 @@ public final class TokenSource {
       description = "read the token from this file, or from standard input if FILE is -")
   private Path file;
 
-  /** Internal. For a command that has other arguments before the token. */
+  /** For a command that has other arguments before the token. */
   public static TokenSource of(List<String> words, Path file) {
     TokenSource source = new TokenSource();
     source.words = words;

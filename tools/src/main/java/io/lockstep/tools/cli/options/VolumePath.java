@@ -7,7 +7,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** {@code VOLUME[/DIR]}, with the escapes of {@link NameText}. Internal. Immutable. */
+/** {@code VOLUME[/DIR]}, with the escapes of {@link NameText}. Immutable. */
 public record VolumePath(String volume, List<ByteString> names) {
   /** Converts the text for picocli. */
   public static final class Converter implements ITypeConverter<VolumePath> {

@@ -1,6 +1,2 @@
-/**
- * Options and arguments that several commands share. Confined to the main thread.
- *
- * <p>Internal: other programs must not use this package.
- */
+/** Options and arguments that several commands share. Confined to the main thread. */
 package io.lockstep.tools.cli.options;

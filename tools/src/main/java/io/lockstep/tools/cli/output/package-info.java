@@ -1,6 +1,2 @@
-/**
- * How commands print: tables, JSON, progress and next steps. Used on the main thread.
- *
- * <p>Internal: other programs must not use this package.
- */
+/** How commands print: tables, JSON, progress and next steps. Used on the main thread. */
 package io.lockstep.tools.cli.output;

@@ -1,7 +1,5 @@
 /**
  * For {@code --if-missing}: compares a volume or a mount that exists with what a command asks. All
  * classes are confined to their command's thread.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.tools.cli.repeat;

@@ -10,7 +10,7 @@ import java.util.List;
 
 /**
  * The mounts and clients that a higher feature level may shut out, and that cannot prevent it
- * because they have no session. Internal. Immutable.
+ * because they have no session. Immutable.
  *
  * @param oldMounts those that are away, and do not know that level
  * @param unseen the names of the other clients without a mount

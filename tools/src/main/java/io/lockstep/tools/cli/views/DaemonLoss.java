@@ -22,9 +22,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * What it costs to give up one silent storage daemon, and how that is done. Internal. Immutable.
- */
+/** What it costs to give up one silent storage daemon, and how that is done. Immutable. */
 public final class DaemonLoss {
   private final ClusterStatusReply status;
   private final DaemonRow daemon;

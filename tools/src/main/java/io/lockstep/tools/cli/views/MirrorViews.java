@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** Shows what the masters of either site know of mirrors. Internal. Immutable. */
+/** Shows what the masters of either site know of mirrors. Immutable. */
 public final class MirrorViews {
   private MirrorViews() {}
 

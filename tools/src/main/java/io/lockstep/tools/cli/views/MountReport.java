@@ -17,7 +17,7 @@ import java.util.Map;
 
 /**
  * What a mount says of itself: to this command if it runs on this machine, else to the leader with
- * each renewal. Internal. Immutable.
+ * each renewal. Immutable.
  */
 public record MountReport(String host, long pid, String mountPoint, Activity told) {
   /** Without a master. */

@@ -11,7 +11,7 @@ import io.lockstep.wire.message.SurveySpaceReply;
 
 /**
  * Asks the master what fills a directory. The caller repeats {@link #ask} while the answer only
- * tells progress, which also outlasts a change of the leader. Internal. Confined to its caller.
+ * tells progress, which also outlasts a change of the leader. Confined to its caller.
  */
 public final class SpaceInquiry {
   private final SurveySpace.Builder question;

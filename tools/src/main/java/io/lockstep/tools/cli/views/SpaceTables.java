@@ -11,7 +11,7 @@ import java.io.PrintWriter;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Prints a {@link SpaceView} for people. Internal. Immutable. */
+/** Prints a {@link SpaceView} for people. Immutable. */
 public record SpaceTables(SpaceView view) {
   public void print(PrintWriter out) {
     SpaceRow total = view.total();

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What fills a directory, as {@code du --output json} and the console show it. Internal. Immutable.
+ * What fills a directory, as {@code du --output json} and the console show it. Immutable.
  *
  * @param surveyedMs since 1970
  * @param current whether the volume has not changed since the survey

@@ -1,7 +1,5 @@
 /**
  * Turns the cluster's answers into the records that commands print, as tables or as JSON. Used on
  * the main thread.
- *
- * <p>Internal: other programs must not use this package.
  */
 package io.lockstep.tools.cli.views;
