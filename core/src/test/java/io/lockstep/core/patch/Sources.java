@@ -36,7 +36,7 @@ final class Sources {
   private static final JavaCompiler JAVAC = ToolProvider.getSystemJavaCompiler();
 
   /** Stays open, so that the jars of the class path are indexed only once. */
-  private static final JavaFileManager FILES = JAVAC.getStandardFileManager(null, null, null);
+  static final JavaFileManager FILES = JAVAC.getStandardFileManager(null, null, null);
 
   private Sources() {}
 

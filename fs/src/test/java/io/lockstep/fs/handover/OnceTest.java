@@ -113,19 +113,16 @@ class OnceTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void mutantThatDoesNotCompareTheBytesOfAnAppendIsCaught(boolean always) {
-    Patch.of(
-            Once.class,
-            "found.slice(0, count).equals(bytes.slice().limit(count))",
-            String.valueOf(always))
+  @ValueSource(strings = {"false", "true"})
+  void mutantThatDoesNotCompareTheBytesOfAnAppendIsCaught(String always) {
+    Patch.of(Once.class, "found.slice(0, count).equals(bytes.slice().limit(count))", always)
         .assertCaughtBy(() -> new OnceTest().appendIsRepeatedOnlyIfNoneOfItArrived());
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void mutantThatDoesNotCompareChangesIsCaught(boolean always) {
-    Patch.of(Once.class, "slot.checksum.get() == checksum", String.valueOf(always))
+  @ValueSource(strings = {"false", "true"})
+  void mutantThatDoesNotCompareChangesIsCaught(String always) {
+    Patch.of(Once.class, "slot.checksum.get() == checksum", always)
         .assertCaughtBy(() -> new OnceTest().onlyTheSameChangeGetsTheSameNumber());
   }
 

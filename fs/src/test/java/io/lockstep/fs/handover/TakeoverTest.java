@@ -136,9 +136,9 @@ class TakeoverTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void mutantThatDoesNotAskTheKernelIsCaught(boolean always) {
-    Patch.of(Takeover.class, "!device.isAwaited(slot.request)", String.valueOf(!always))
+  @ValueSource(strings = {"false", "true"})
+  void mutantThatDoesNotAskTheKernelIsCaught(String always) {
+    Patch.of(Takeover.class, "!device.isAwaited(slot.request)", always)
         .assertCaughtBy(() -> new TakeoverTest().onlyAwaitedRequestsAreServedAgain());
   }
 
