@@ -8,6 +8,8 @@ prefix: "{{ lockstep_prefix | default('/opt') }}"
 version: "{{ lockstep_package | basename | regex_replace('^lockstep-(.*)-linux-.*$', '\\1') }}"
 tree: "{{ prefix }}/lockstep-{{ version }}"
 lockstep: "{{ tree }}/lockstep"
+# With --check, the package is not unpacked, so the version that was unpacked last asks the cluster.
+installed_lockstep: "{{ (trees.files | sort(attribute='mtime') | last).path ~ '/lockstep' if ansible_check_mode else lockstep }}"
 secret: "{{ ansible_facts.env.HOME }}/.lockstep/machine/secret"
 # A server that has joined is preferred, so that a reinstalled one begins no second cluster.
 first: "{{ (groups.lockstep_servers | map('extract', hostvars) | selectattr('certificate.stat.exists')

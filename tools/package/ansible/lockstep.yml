@@ -21,8 +21,12 @@
     - name: Unpack it beside older versions
       unarchive: {src: "{{ lockstep_package }}", dest: "{{ prefix }}", creates: "{{ tree }}/unpacked"}
     - name: Note that it is whole
-      shell: sync -f . && touch unpacked
-      args: {chdir: "{{ tree }}", creates: "{{ tree }}/unpacked"}
+      shell: cd {{ tree | quote }} && sync -f . && touch unpacked
+      args: {creates: "{{ tree }}/unpacked"}
+    - name: Find the versions that a preview can run
+      find: {paths: "{{ prefix }}", patterns: "lockstep-*", file_type: directory}
+      register: trees
+      when: ansible_check_mode
     - name: See which version the units run
       stat: {path: /usr/local/bin/lockstep}
       register: link
@@ -60,11 +64,12 @@
     - name: Show what has failed, without the token
       fail:
         msg: "{{ token.stderr if token.rc | default(0) != 0 else joined.stderr | default(joined.msg, true) }}"
-      when: joined.rc | default(1) != 0
+      when: not ansible_check_mode and joined.rc | default(1) != 0
     - name: See whether systemd runs the daemons
       shell: systemctl is-enabled lockstep-master && { systemctl is-active lockstep-master || systemctl is-active lockstep-storage; }
       when: at_boot
       register: units
+      check_mode: false
       changed_when: false
       failed_when: false
     - name: Start at boot
@@ -79,10 +84,15 @@
   serial: 1
   vars_files: [defaults.yml]
   tasks:
+    - &preview_needs_a_cluster
+      name: End a preview here if a server has yet to join
+      meta: end_play
+      when: ansible_check_mode and groups.lockstep_servers | map('extract', hostvars) | rejectattr('certificate.stat.exists') | list | length > 0
     - &status
       name: See which versions run
-      command: {argv: ["{{ lockstep }}", cluster, status, --output, json]}
+      command: {argv: ["{{ installed_lockstep }}", cluster, status, --output, json]}
       register: status
+      check_mode: false
       changed_when: false
       # It also fails while replicas heal.
       failed_when: not status.stdout
@@ -91,9 +101,14 @@
         + (status.stdout | from_json).daemons | selectattr('machine', '==', inventory_hostname) | list)
         | rejectattr('version', '==', version) | list | length > 0
       block:
+        - name: Preview the restart
+          debug: {msg: "the daemons would restart with {{ version }}"}
+          when: ansible_check_mode
+          changed_when: true
         - &healthy
           name: Wait until all masters answer and all replicas are clean
           shell: "{{ lockstep | quote }} master list && {{ lockstep | quote }} heal status"
+          when: not ansible_check_mode
           register: health
           until: health.rc == 0
           retries: 360
@@ -115,6 +130,7 @@
   gather_facts: false
   vars_files: [defaults.yml]
   tasks:
+    - *preview_needs_a_cluster
     - name: Create it
       command:
         argv: "{{ [lockstep, 'volume', 'create', '--if-missing', lockstep_volume] + lockstep_volume_options | default([]) }}"
@@ -132,12 +148,14 @@
     mounts: "{{ (hostvars[groups.lockstep_servers[0]].status.stdout | from_json).mounts }}"
     masters: "{{ (hostvars[groups.lockstep_servers[0]].status.stdout | from_json).masters | map(attribute='address') | sort }}"
   tasks:
+    - *preview_needs_a_cluster
     # A client that has lost its certificate needs a token, although the cluster knows it.
     - name: Invite the client
       command:
         argv: "{{ [first_lockstep, 'client', 'add', inventory_hostname, '--volume', lockstep_volume, '--output', 'json']
           + (['--if-missing'] if certificate.stat.exists else []) }}"
       delegate_to: "{{ first }}"
+      when: not ansible_check_mode
       register: invited
       changed_when: (invited.stdout | default('{}', true) | from_json).changed | default(false)
       no_log: true
@@ -146,7 +164,7 @@
       command:
         argv: ["{{ lockstep }}", join, --if-missing, --token-file, "-"]
         stdin: "{{ (invited.stdout | from_json).token }} "
-      when: invited.rc == 0
+      when: not ansible_check_mode and invited.rc == 0
       register: joined
       changed_when: joined.stdout | default('') == 'changed'
       no_log: true
@@ -154,7 +172,7 @@
     - name: Show what has failed, without the token
       fail:
         msg: "{{ invited.stderr if invited.rc != 0 else joined.stderr | default(joined.msg, true) }}"
-      when: joined.rc | default(1) != 0
+      when: not ansible_check_mode and joined.rc | default(1) != 0
     - name: Make the mount point
       command: {argv: [mkdir, -p, "{{ mount_point }}"], creates: "{{ mount_point }}"}
     - name: Mount the volume
@@ -182,6 +200,6 @@
   tasks:
     - name: Turn on the new features, which cannot be undone
       command: {argv: ["{{ lockstep }}", cluster, upgrade, --output, json]}
-      when: lockstep_finish_upgrade | default(false) | bool
+      when: not ansible_check_mode and lockstep_finish_upgrade | default(false) | bool
       register: upgraded
       changed_when: upgraded.rc == 0 and (upgraded.stdout | from_json).level != (upgraded.stdout | from_json).formerLevel
