@@ -45,6 +45,6 @@ node:
 # The Kubernetes project's own. An empty image leaves one out. The snapshotter runs only if the cluster knows VolumeSnapshots.
 sidecars:
   repository: registry.k8s.io/sig-storage
-  provisioner: csi-provisioner:v6.3.0
-  resizer: csi-resizer:v2.2.1
-  snapshotter: csi-snapshotter:v8.6.0
+  provisioner: csi-provisioner:v6.4.1
+  resizer: csi-resizer:v2.3.1
+  snapshotter: csi-snapshotter:v8.7.1
