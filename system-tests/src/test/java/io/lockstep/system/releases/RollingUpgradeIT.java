@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * Upgrades three masters, three storage daemons and two mounts from the last release, in a random
- * order, under programs that check their results (P19). The release is built from git, unless
- * {@code -Drelease.COMMIT} names a built one.
+ * order, under programs that check their results (P19). The release is built from git once, into
+ * the user's cache, unless {@code -Drelease.COMMIT} names a built one.
  */
 @Tag("soak")
 @Needs(FUSE)
@@ -110,12 +110,19 @@ public class RollingUpgradeIT extends ClusterCase {
   }
 
   private static Path releaseTree(String release) throws IOException {
-    Path tree =
-        Path.of(System.getProperty("release." + release, "target/release-" + release))
-            .toAbsolutePath();
+    String cached =
+        TestCluster.shell(
+            "printf %s \"${XDG_CACHE_HOME:-$HOME/.cache}/lockstep/release-$1\"", release);
+    Path tree = Path.of(System.getProperty("release." + release, cached)).toAbsolutePath();
     if (!Files.exists(tree.resolve("tools/target/dist/complete"))) {
+      // The release's launcher would compile its tests and its simulator, if they were there.
       TestCluster.shell(
-          "mkdir -p \"$2\"; git -C .. archive $1 | tar -xC \"$2\"; LOCKSTEP_DIST= \"$2/lockstep\" -V",
+          """
+          mkdir -p "$2"; exec 4<"$2"; flock 4
+          [ ! -e "$2/tools/target/dist/complete" ] || exit 0
+          git -C .. archive $1 | tar -xC "$2" --exclude='*/src/test' --exclude=simulation/src
+          LOCKSTEP_DIST= "$2/lockstep" -V
+          """,
           release,
           tree);
     }
