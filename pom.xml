@@ -537,6 +537,35 @@
       </properties>
     </profile>
 
+    <!-- The launcher's build, -Dproduct: it compiles no test. The jars of tests are still made, since other modules name them. -->
+    <profile>
+      <id>product</id>
+      <activation>
+        <property>
+          <name>product</name>
+        </property>
+      </activation>
+      <properties>
+        <skipTests>true</skipTests>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-testCompile</id>
+                <configuration>
+                  <skip>true</skip>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+
     <!-- Only tests, of what a run before has built. -->
     <profile>
       <id>built</id>

@@ -97,13 +97,6 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
-    <!-- The checkers: histories of real mounts are judged by those of the simulator. -->
-    <dependency>
-      <groupId>io.lockstep</groupId>
-      <artifactId>lockstep-simulation</artifactId>
-      <version>${project.version}</version>
-      <scope>test</scope>
-    </dependency>
     <dependency>
       <groupId>com.tngtech.archunit</groupId>
       <artifactId>archunit-junit6</artifactId>
@@ -192,4 +185,24 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- Only tests use the simulator, so the launcher's build leaves it out. -->
+    <profile>
+      <id>with-simulator</id>
+      <activation>
+        <property>
+          <name>!product</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>io.lockstep</groupId>
+          <artifactId>lockstep-simulation</artifactId>
+          <version>${project.version}</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -11,8 +11,11 @@ checked_file() { echo "$(own_git rev-parse --path-format=absolute --git-common-d
 # Each release has passed, and its stored cluster is named after its commit.
 passed_commits() {
   basename -s .tar.xz "$top"/tools/src/test/releases/*.tar.xz
-  grep -sxE '[0-9a-f]{40,}' "$(checked_file)" || true
+  grep -sxE '[0-9a-f]{40,}' "$1" || true
 }
+
+# newest_passed FILE: prints the newest ancestor of HEAD that is a release or is in the file, if there is one.
+newest_passed() { grep -m1 -f <(passed_commits "$1" | sed 's/^/^/') <(own_git rev-list --topo-order HEAD) || true; }
 
 # Reads a pom.xml, and prints the versions and options of Error Prone and of the formatter. The profile that switches it off does not count.
 check_settings() { sed -nE '/errorprone=off/d; /errorprone|error_prone|-Xep|google-java-format/p; /spotless-maven-plugin/,/<\/plugin>/p'; }
@@ -21,7 +24,8 @@ check_settings() { sed -nE '/errorprone=off/d; /errorprone|error_prone|-Xep|goog
 # Any other commit would not do: the formatter compares with the merge base, which may never have passed.
 last_checked() {
   local commit
-  commit=$(grep -m1 -f <(passed_commits | sed 's/^/^/') <(own_git rev-list --topo-order HEAD)) || return 0
+  commit=$(newest_passed "$(checked_file)")
+  [[ -n $commit ]] || return 0
   [[ $(own_git show "$commit:pom.xml" | check_settings) != "$(check_settings <"$top/pom.xml")" ]] || echo "$commit"
 }
 
@@ -54,7 +58,7 @@ static_checks() {
   local verdict=0 head others
   head=$(clean_head)
   say "the static checks cover all files${1:+ that have changed since ${1:0:8}}"
-  { "$top/tools/scripts/lint" "${1:-}" && run_formatter check "${1:-}"; } </dev/null &
+  { run_formatter check "${1:-}" && "$top/tools/scripts/lint" "${1:-}"; } </dev/null &
   others=$!
   error_prone "${1:-}" || verdict=1
   wait "$others" || verdict=1

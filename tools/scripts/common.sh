@@ -168,14 +168,17 @@ install_jdk() {
 install_maven() {
   ! has_mvn || return 0
   local missing=() version=3.10.3
+  local sha512=7d3df2acfb4fd2a6e0e2bd19509e336484cc7c205e6c26bdba4cf5656a6513ee64d97e8de0350eb484b8e905c9b4b0058b9a14086293fed788599b593a3c16ff
   need "has mvn" maven; install_missing
   say "installing Maven $version into $toolchain/maven"
   (
     fetched=$(mktemp -d) && cd "$fetched" && use_jdk || exit
     trap 'rm -rf "$fetched"' EXIT
-    MAVEN_OPTS="--sun-misc-unsafe-memory-access=allow ${MAVEN_OPTS:-}" mvn -B -q org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
-      -Dartifact="org.apache.maven:apache-maven:$version:tar.gz:bin" -DoutputDirectory=. >&2 &&
-      as_root install -d "$toolchain/maven" && as_root tar -xzf ./*.tar.gz --no-same-owner --strip-components=1 -C "$toolchain/maven"
+    MAVEN_OPTS="--sun-misc-unsafe-memory-access=allow ${MAVEN_OPTS:-}" mvn -B -q --strict-checksums org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
+      -Dartifact="org.apache.maven:apache-maven:$version:tar.gz:bin" -DoutputDirectory=. >&2 || exit
+    [[ $(sha512sum <"apache-maven-$version-bin.tar.gz") == "$sha512  -" ]] ||
+      die "the archive of Maven has a wrong SHA-512; remove org/apache/maven/apache-maven from ~/.m2/repository, and try again"
+    as_root install -d "$toolchain/maven" && as_root tar -xzf ./*.tar.gz --no-same-owner --strip-components=1 -C "$toolchain/maven"
   ) || die "could not fetch Maven $version: put Maven 3.10 or newer on the path"
   link_tools "$toolchain/maven/bin/mvn"
 }
@@ -196,7 +199,7 @@ install_page_tools() (
   npm ci --no-audit --no-fund >&2 && cp package-lock.json node_modules/.installed
 )
 
-# The Java to run with, in `java`, and its major version, in `java_major`: LOCKSTEP_JAVA, JAVA_HOME, the path, /usr/lib/jvm, the toolchain.
+# The Java to run with, in `java`, and its version, in `java_version` and `java_major`: LOCKSTEP_JAVA, JAVA_HOME, the path, /usr/lib/jvm, the toolchain.
 find_java() { find_java_with java; }
 
 # After find_java: says so if it had to pass over JAVA_HOME.
@@ -219,8 +222,8 @@ find_java_with() {
     candidate=$(readlink -f "$candidate")
     [[ -x ${candidate%java}$1 ]] || continue
     release=${candidate%/bin/java}/release
-    [[ -r $release && $(<"$release") =~ JAVA_VERSION=\"([0-9]+) ]] || continue
-    java_major=${BASH_REMATCH[1]}
+    [[ -r $release && $(<"$release") =~ JAVA_VERSION=\"(([0-9]+)[0-9.]*) ]] || continue
+    java_version=${BASH_REMATCH[1]} java_major=${BASH_REMATCH[2]}
     ((java_major >= 25)) && { java=$candidate; return 0; }
   done
   return 1
@@ -238,15 +241,11 @@ keep_options() {
   jvm=("@$file")
 }
 
-# Runs Maven with its words in $top/target/build.log and a line for each module on the terminal.
+# Builds the product, with Maven's words in $top/target/build.log and a line for each module on the terminal.
 maven_build() {
-  local log=$top/target/build.log mode
+  local log=$top/target/build.log
   mkdir -p "$top/target"
-  for mode in -o ""; do
-    [[ -n $mode ]] || say "fetching libraries (the first build takes a few minutes)"
-    if (use_jdk && cd "$top" && mvn -B $mode -Pfast -pl repro,console,csi -am package -DskipTests) > >(tee "$log" | build_progress) 2>&1; then return 0; fi
-    grep -qE 'offline mode|has not been downloaded|was not found in .* during a previous attempt' "$log" || break
-  done
+  (use_jdk && cd "$top" && mvn -B -Pfast -Dproduct -pl repro,console,csi -am package) 2>&1 | tee "$log" | build_progress && return
   grep -E '^\[ERROR\]' "$log" | head -20 >&2
   die "the build failed; all of it is in $log"
 }
@@ -318,7 +317,7 @@ is_in_dist() {
 # as they do while it is there: starts that map the archive take half the CPU. Without enough notes, or with another one at it,
 # nothing is done.
 make_archive() {
-  local dist=$1 archive=$1/lockstep-$java_major.jsa notes=$1/classes-$java_major lists
+  local dist=$1 archive=$1/lockstep-$java_version.jsa notes=$1/classes-$java_major lists
   lists=("$notes"/*.lst)
   ((${#lists[@]} >= 4)) && [[ ! -e $archive ]] || return 0
   exec 7>"$dist/archive.lock"
@@ -339,9 +338,9 @@ classes_to_archive() {
     awk '!/^#|org\/bouncycastle\/|\/wire\/identity\/(Authority|KeyRequest)/ && !seen[$0]++'
 }
 
-# dump_archive PRODUCT CLASS-LIST
+# dump_archive PRODUCT CLASS-LIST: the name has the full version of Java, which ignores the archive of any other update.
 dump_archive() {
-  local archive=$1/lockstep-$java_major.jsa
+  local archive=$1/lockstep-$java_version.jsa
   # Only G1 can put objects into the archive, and with them the module system as it is after the start; every collector takes them.
   # Java uses that module system only if it was archived with the launcher's native access.
   "$java" -Xshare:dump -XX:+UseG1GC --enable-native-access=ALL-UNNAMED -XX:SharedClassListFile="$2" -XX:SharedArchiveFile="$archive.$$" \
@@ -386,7 +385,7 @@ build_simulation() {
   if ! is_simulation_built; then
     say "building the simulator"
     local stamp; stamp=$(mktemp "$top/target/stamp.XXXXXX")
-    (use_jdk && cd "$top" && mvn -q -B -Pfast -pl simulation -am package -DskipTests) >&2 || die "the simulator cannot be built"
+    (use_jdk && cd "$top" && mvn -q -B -Pfast -Dproduct -pl simulation -am package) >&2 || die "the simulator cannot be built"
     # Sources that changed meanwhile are newer than what was made.
     mv "$stamp" "$top/simulation/target/built"
   fi

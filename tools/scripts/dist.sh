@@ -12,7 +12,7 @@ flock 6
 make_dist
 dist=$(readlink -f "$top/tools/target/dist")
 # The tests start some two hundred processes: one start of each role is spent on an archive of the classes that they load.
-if [[ ! -e $dist/lockstep-$java_major.jsa && -w /dev/fuse ]]; then
+if [[ ! -e $dist/lockstep-$java_version.jsa && -w /dev/fuse ]]; then
   runs=${LOCKSTEP_RUNS:-${TMPDIR:-/tmp}/lockstep-runs-$EUID}
   mkdir -p "$dist/classes-$java_major" "$runs"
   run=$(mktemp -d "$runs/archive.XXXX")

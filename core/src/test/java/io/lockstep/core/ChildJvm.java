@@ -32,7 +32,7 @@ public final class ChildJvm {
     }
     String classPath = System.getProperty("java.class.path");
     if (PRODUCT != null) {
-      Path archive = Path.of(PRODUCT, "lockstep-" + Runtime.version().feature() + ".jsa");
+      Path archive = Path.of(PRODUCT, "lockstep-" + System.getProperty("java.version") + ".jsa");
       if (Files.exists(archive)) {
         command.add("-XX:SharedArchiveFile=" + archive);
         command.add("-Djava.library.path=" + PRODUCT + "/native");

@@ -147,7 +147,7 @@ class QuickstartIT {
       Path maps = Path.of("/proc", String.valueOf(process.pid()), "maps");
       assertThat(Files.readString(maps))
           .as("maps the class data archive")
-          .containsPattern("/lockstep-[0-9]+\\.jsa");
+          .containsPattern("/lockstep-[0-9.]+\\.jsa");
       Path line = Path.of("/proc", String.valueOf(process.pid()), "cmdline");
       assertThat(Files.readString(line).replace('\0', ' '))
           .as("what ps shows: no options, then the role")

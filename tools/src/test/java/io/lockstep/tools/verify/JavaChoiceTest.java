@@ -71,6 +71,30 @@ class JavaChoiceTest {
   }
 
   @Test
+  void archiveOfMavenWithAWrongChecksumIsNotUnpacked() throws Exception {
+    String said =
+        run(
+            """
+            printf '#!/bin/sh\\necho other >apache-maven-3.10.3-bin.tar.gz\\n' >jdk/bin/mvn; chmod +x jdk/bin/mvn
+            has_mvn() { false; }; as_root() { echo "as root: $*"; }
+            PATH=$PWD/jdk/bin:$PATH; (install_maven) || echo refused
+            """);
+    assertThat(said).contains("wrong SHA-512").endsWith("refused").doesNotContain("as root");
+  }
+
+  @Test
+  void fullVersionNamesTheClassArchive() throws Exception {
+    String said =
+        run(
+            """
+            echo 'JAVA_VERSION="25.0.3"' >jdk/release
+            printf '#!/bin/sh\\ntouch "${5#*=}"\\n' >jdk/bin/java
+            LOCKSTEP_JAVA=$PWD/jdk/bin/java; find_java; dump_archive . classes; echo $java_major *.jsa
+            """);
+    assertThat(said).isEqualTo("25 lockstep-25.0.3.jsa");
+  }
+
+  @Test
   void mavenIsNotGivenAJreThatJavaHomeNames() throws Exception {
     assertThat(run("JAVA_HOME=$PWD/jre PATH=$PWD/jdk/bin:$PATH; use_jdk; echo ${JAVA_HOME##*/}"))
         .isEqualTo("jdk");
