@@ -47,35 +47,6 @@ public final class Simulation {
       int faultsHappened,
       long virtualNs,
       Map<String, Integer> withdrawals) {
-    /**
-     * @deprecated Name the withdrawals.
-     */
-    @Deprecated
-    public Result(
-        long seed,
-        Set<Fault> faults,
-        List<String> problems,
-        List<String> story,
-        long traceHash,
-        long events,
-        int operations,
-        int failed,
-        int faultsHappened,
-        long virtualNs) {
-      this(
-          seed,
-          faults,
-          problems,
-          story,
-          traceHash,
-          events,
-          operations,
-          failed,
-          faultsHappened,
-          virtualNs,
-          Map.of());
-    }
-
     public boolean isOk() {
       return problems.isEmpty();
     }

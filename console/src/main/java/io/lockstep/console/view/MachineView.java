@@ -27,11 +27,7 @@ public record MachineView(
    *     slow
    * @param draining an operator has ordered it, whatever the state
    */
-  public record DiskView(DaemonView daemon, int replicas, String state, boolean draining) {
-    public DiskView(DaemonView daemon, int replicas, String state) {
-      this(daemon, replicas, state, false);
-    }
-  }
+  public record DiskView(DaemonView daemon, int replicas, String state, boolean draining) {}
 
   private static final List<String> WORST_FIRST =
       List.of(

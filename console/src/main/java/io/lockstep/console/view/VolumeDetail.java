@@ -40,35 +40,7 @@ public record VolumeDetail(
       List<BackupViews.BackupView> backups,
       long liveBytes,
       long liveFiles,
-      @Nullable Long takenBytes) {
-    /** For a volume that has only live files, and has not been measured. */
-    public Summary(
-        String name,
-        String state,
-        int replicas,
-        Redundancy redundancy,
-        long bytes,
-        long quotaBytes,
-        long files,
-        long filesMax,
-        int mounts,
-        List<BackupViews.BackupView> backups) {
-      this(
-          name,
-          state,
-          replicas,
-          redundancy,
-          bytes,
-          quotaBytes,
-          files,
-          filesMax,
-          mounts,
-          backups,
-          bytes,
-          files,
-          null);
-    }
-  }
+      @Nullable Long takenBytes) {}
 
   /** Its replicas that are on one disk and in one state. */
   public record Share(String disk, String state, int replicas) {}

@@ -174,14 +174,9 @@ public final class ChangeQueue {
 
   // ---- delegations
 
-  /** A program wants to make a change, which may be one of many. */
-  public void onChange() {
-    tryBegin(0);
-  }
-
   /**
-   * As {@link #onChange}. Returns false if the change may be a commit, which has to go to the
-   * master.
+   * A program wants to make a change, which may be one of many. Returns false if the change may be
+   * a commit, which has to go to the master.
    *
    * @param inode that is changed or removed; 0 = a new or an unknown one
    */

@@ -278,12 +278,6 @@ public final class OpenInodes {
     }
   }
 
-  /**
-   * As {@link #leave}.
-   *
-   * @deprecated call that method when the file's lease ends
-   */
-  @Deprecated
   @GuardedBy("lock")
   private void becomeDue(long inode, Entry entry) {
     entry.state = State.DUE;

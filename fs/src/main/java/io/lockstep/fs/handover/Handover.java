@@ -180,13 +180,6 @@ public final class Handover implements AutoCloseable {
    * Opens the handles of the predecessor, and takes its locks and the numbers of its changes.
    *
    * @param unsent whether any file has writes that not all members have received
-   */
-  public void restore(Vfs vfs, FileLocks locks, MasterClient master, BooleanSupplier unsent)
-      throws IOException {
-    restore(vfs, locks, master, unsent, () -> true);
-  }
-
-  /**
    * @param finish hurries the post-ops before an upgrade, and returns whether all are done
    */
   public void restore(

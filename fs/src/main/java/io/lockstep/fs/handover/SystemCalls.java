@@ -20,12 +20,6 @@ public interface SystemCalls {
 
   int fcntl(int fd, int command, int argument);
 
-  @Deprecated
-  long read(int fd, long address, long sizeBytes);
-
-  @Deprecated
-  long write(int fd, byte[] bytes, long sizeBytes);
-
   int waitpid(int pid, long status, int options);
 
   int posix_spawnp(

@@ -67,11 +67,6 @@ public final class FileLocks implements SessionEvents {
   /**
    * @param lockd the connection to the leading master; it repeats what gets lost
    */
-  public FileLocks(Peer lockd, Agent agent, Times times) {
-    this(lockd, agent, times, LockDelegationRules.PRODUCTION);
-  }
-
-  /** The same with other rules, for tests. */
   public FileLocks(Peer lockd, Agent agent, Times times, LockDelegationRules rules) {
     this(lockd, agent, times, rules, () -> false, () -> false);
   }
@@ -481,13 +476,7 @@ public final class FileLocks implements SessionEvents {
     agent.deliver(session::onEnded);
   }
 
-  /** A new session replaces one that ended. It has no locks. */
-  @Deprecated
-  public void onSessionReopened() {
-    onSessionReopened(nowNs());
-  }
-
-  /** The same for a session that was opened at an earlier time. */
+  /** A new session, opened at this time, replaces one that ended. It has no locks. */
   public void onSessionReopened(long openedNs) {
     agent.deliver(() -> session.onReopened(openedNs));
   }

@@ -11,6 +11,7 @@ import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.posix.Layouts;
 import java.nio.ByteBuffer;
@@ -164,7 +165,7 @@ final class SnapshotFile implements FileContent {
   }
 
   @Override
-  public long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
+  public long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
       throws Outcome {
     throw readOnly();
   }

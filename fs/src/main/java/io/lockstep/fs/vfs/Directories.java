@@ -87,12 +87,10 @@ public final class Directories {
     return handles.add(inode, user);
   }
 
-  /** Opens a directory under the handle that an earlier process of the mount gave it (P17). */
-  public void inherit(long handle, long inode) throws Outcome {
-    inherit(handle, inode, 0);
-  }
-
-  /** The same for this uid. No limit refuses it. */
+  /**
+   * Opens a directory for this uid, under the handle that an earlier process of the mount gave it
+   * (P17). No limit refuses it.
+   */
   public void inherit(long handle, long inode, int user) {
     handles.inherit(handle, inode, user);
   }

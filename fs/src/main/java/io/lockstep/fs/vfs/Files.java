@@ -180,14 +180,9 @@ public final class Files {
   }
 
   /**
-   * Opens a file under the handle that an earlier process of the mount gave it (P17). The master
-   * learns of it with the session's list of open inodes.
+   * Opens a file for this uid, under the handle that an earlier process of the mount gave it (P17).
+   * No limit refuses it. The master learns of it with the session's list of open inodes.
    */
-  public void inherit(long handle, long inode, long set, OpenMode mode) throws Outcome {
-    inherit(handle, inode, set, mode, 0);
-  }
-
-  /** The same for this uid. No limit refuses it. */
   public void inherit(long handle, long inode, long set, OpenMode mode, int user) throws Outcome {
     contents.awaitRoom();
     OpenFile file = opener.inherit(inode, set, mode);
@@ -350,17 +345,6 @@ public final class Files {
   }
 
   /**
-   * The same, perhaps for pages of a shared mapping.
-   *
-   * @deprecated Name the {@link Durability}.
-   */
-  @Deprecated
-  public long write(long handle, long offset, ByteBuffer source, boolean sync, boolean mapped)
-      throws Outcome {
-    return write(handle, offset, source, DirectWrite.durability(sync), mapped);
-  }
-
-  /**
    * The same, and tells O_DSYNC from O_SYNC.
    *
    * @param mapped whether the bytes are pages of a shared mapping
@@ -424,17 +408,6 @@ public final class Files {
     } finally {
       end.run();
     }
-  }
-
-  /**
-   * The same, with or without O_SYNC.
-   *
-   * @deprecated Name the {@link Durability}.
-   */
-  @Deprecated
-  public long appendPaged(long handle, Range pages, ByteBuffer source, boolean sync)
-      throws Outcome {
-    return appendPaged(handle, pages, source, DirectWrite.durability(sync));
   }
 
   /**

@@ -3,7 +3,6 @@ package io.lockstep.fs.vfs;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.Replies;
-import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 
@@ -12,31 +11,6 @@ import io.lockstep.wire.message.Request;
  * an {@link Outcome}.
  */
 public interface MasterPort {
-  /** Sends to a real master. */
-  static MasterPort over(MasterClient client) {
-    return new MasterPort() {
-      @Override
-      public Reply ask(Request request, long timeoutNs) throws Outcome {
-        return client.ask(request, timeoutNs);
-      }
-
-      @Override
-      public Reply askAny(Request request, long timeoutNs) throws Outcome {
-        return client.askAny(request, timeoutNs);
-      }
-
-      @Override
-      public Reply mutate(Request.Builder request, long timeoutNs) throws Outcome {
-        return client.mutate(request, timeoutNs);
-      }
-
-      @Override
-      public int level() {
-        return client.level();
-      }
-    };
-  }
-
   /** A query, or a message that may be executed twice. */
   Reply ask(Request request, long timeoutNs) throws Outcome;
 

@@ -69,12 +69,7 @@ public final class SlowOperations implements AutoCloseable {
     this.onWedged = onWedged;
   }
 
-  /** Begins to watch. */
-  public static SlowOperations watch(Vfs vfs, AgentThread.FailureHandler onWedged) {
-    return watch(vfs, Runnable::run, Optional::empty, onWedged);
-  }
-
-  /** The same for a mount with this agent. Also logs what the mount waits for. */
+  /** Begins to watch a mount with this agent. Also logs what the mount waits for. */
   public static SlowOperations watch(
       Vfs vfs,
       Executor agent,

@@ -557,14 +557,9 @@ public final class Vfs implements AutoCloseable {
   }
 
   /**
-   * The same, and its capabilities. Sends no message if the lease of the file says that it has
-   * none.
+   * The same for an open file, and its capabilities. Sends no message if the lease of the file says
+   * that it has none.
    */
-  public void dropPrivileges(OpenFile file) throws Outcome {
-    dropPrivileges(file, now -> Inodes.privileges(now.getMode()));
-  }
-
-  /** The same for the bits that {@code lost} gives. */
   public void dropPrivileges(OpenFile file, ToIntFunction<Attributes> lost) throws Outcome {
     if (file.content().mayHaveSetuid()) {
       Attributes now = attributes(file.inode());

@@ -13,6 +13,7 @@ import io.lockstep.fs.vfs.Threads;
 import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateInode;
+import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.message.RefreshInodes;
@@ -73,7 +74,7 @@ class MountedSnapshotTest {
   private void write(int file, int value) throws Outcome {
     contents
         .open(files.get(file))
-        .write(0, ByteBuffer.wrap(new byte[] {(byte) value}), false, null);
+        .write(0, ByteBuffer.wrap(new byte[] {(byte) value}), Durability.RECEIVED, null);
   }
 
   private int read(int file) throws Outcome {

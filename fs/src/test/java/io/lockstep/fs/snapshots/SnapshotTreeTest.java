@@ -22,6 +22,7 @@ import io.lockstep.replication.client.FileContent;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.nio.ByteBuffer;
@@ -227,7 +228,7 @@ class SnapshotTreeTest {
     Attributes copy = vfs.makeNode(ROOT, root, name("c" + mutant), FileType.REGULAR, 0644, 0);
     for (Attributes each : List.of(file, copy)) {
       FileContent content = contents.open(each);
-      content.write(0, ByteBuffer.wrap(new byte[] {'o', 'l', 'd'}), false, null);
+      content.write(0, ByteBuffer.wrap(new byte[] {'o', 'l', 'd'}), Durability.RECEIVED, null);
     }
     String name = "cut-" + master.cut();
     long inode = find(".snapshots", name, "f" + mutant).getInode();
@@ -236,7 +237,9 @@ class SnapshotTreeTest {
         () -> new SnapshotFile.Location((mutant ? found : tree.ask(inode)).getObject(), 0);
     SnapshotFile open = new SnapshotFile(place, contents, inode, found);
     master.keep(file.getInode(), copy.getInode());
-    contents.open(file).write(0, ByteBuffer.wrap(new byte[] {'n', 'e', 'w'}), false, null);
+    contents
+        .open(file)
+        .write(0, ByteBuffer.wrap(new byte[] {'n', 'e', 'w'}), Durability.RECEIVED, null);
     ByteBuffer bytes = ByteBuffer.allocate(10);
     int count = open.read(0, bytes);
     return new String(bytes.array(), 0, count, StandardCharsets.UTF_8);

@@ -11,6 +11,7 @@ import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
@@ -150,8 +151,8 @@ public final class MemoryContents implements Contents {
     }
 
     @Override
-    public synchronized long write(long offset, ByteBuffer source, boolean sync, Descriptor d)
-        throws Outcome {
+    public synchronized long write(
+        long offset, ByteBuffer source, Durability durability, Descriptor d) throws Outcome {
       long at = offset < 0 ? size : offset;
       int end = (int) at + source.remaining();
       grow(end);

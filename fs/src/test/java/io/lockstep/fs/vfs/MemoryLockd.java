@@ -4,6 +4,7 @@ import io.lockstep.core.AgentThread;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.locks.FileLocks;
+import io.lockstep.fs.locks.LockDelegationRules;
 import io.lockstep.lockd.server.FakeMaster;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.wire.LocalResponder;
@@ -37,7 +38,8 @@ final class MemoryLockd implements AutoCloseable {
               (name, failure) -> failure.printStackTrace())
           .start();
   private final LockdServer lockd = new LockdServer(agent, LONG);
-  private final FileLocks locks = new FileLocks(client(), agent, LONG);
+  private final FileLocks locks =
+      new FileLocks(client(), agent, LONG, LockDelegationRules.PRODUCTION);
 
   MemoryLockd() {
     lockd.begin(1, List.of(), new FakeMaster());

@@ -59,11 +59,9 @@ public final class LeaseTable {
   private Token sweepSeal;
   private RetryPause sweepRepeat;
 
-  public LeaseTable(LeaseLimits limits) {
-    this(limits, LeaseRules.PRODUCTION);
-  }
-
-  /** Uses other decisions than production, for tests and reproductions. */
+  /**
+   * @param rules tests and reproductions use other decisions than production
+   */
   public LeaseTable(LeaseLimits limits, LeaseRules rules) {
     this.book = new LeaseLedger(rules, limits);
   }

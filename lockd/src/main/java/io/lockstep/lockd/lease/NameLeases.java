@@ -192,17 +192,10 @@ public final class NameLeases {
   /**
    * The session has changed these directories. {@link LeaseEffect.AnswerChange} follows when no
    * other session holds a lease on them. If it is the only effect, no lease had to be recalled.
-   */
-  public List<LeaseEffect> onChange(
-      long request, long session, Collection<Long> changed, long deadlineNs, long nowNs) {
-    return onChange(request, session, changed, null, deadlineNs, nowNs);
-  }
-
-  /**
-   * The same for a change of a few entries. Holders may answer with {@link #onKept}.
    *
    * @param request above 0, and above all earlier ones
-   * @param entries null = anything may have changed
+   * @param entries null = anything may have changed. Otherwise, holders may answer with {@link
+   *     #onKept}.
    */
   public List<LeaseEffect> onChange(
       long request,

@@ -32,33 +32,16 @@ public record NameLimits(
     return forHeap(times, LeaseLimits.DEFAULT_HEAP_BYTES);
   }
 
-  /**
-   * The production limits, but for the number of leases.
-   *
-   * @deprecated the limits follow from the heap: use {@link #of(Times)}
-   */
-  @Deprecated
-  public static NameLimits of(Times times, int leasesMax) {
-    return of(times, leasesMax, of(times).waitersMax);
-  }
-
   /** The production limits, derived from these times and the master's heap. */
   public static NameLimits forHeap(Times times, long heapBytes) {
-    return of(
-        times,
-        LeaseLimits.capacity(Pool.DIRECTORY_LEASES, heapBytes),
-        LeaseLimits.capacity(Pool.WAITING_CHANGES, heapBytes));
-  }
-
-  private static NameLimits of(Times times, int leasesMax, int waitersMax) {
     return new NameLimits(
         times.graceNs(),
         ms(50),
         ms(100),
         ms(1_000),
         times.leaseLifeNs(),
-        leasesMax,
-        waitersMax,
+        LeaseLimits.capacity(Pool.DIRECTORY_LEASES, heapBytes),
+        LeaseLimits.capacity(Pool.WAITING_CHANGES, heapBytes),
         16_384);
   }
 

@@ -41,17 +41,6 @@ public record FileLockLimits(
     Check.that(locksMax > 0 && waitersMax > 0, "bounds");
   }
 
-  /** Limits that count only ranges. */
-  public FileLockLimits(
-      long graceNs,
-      long waitLifeNs,
-      long closingNs,
-      long patienceNs,
-      int locksMax,
-      int waitersMax) {
-    this(graceNs, waitLifeNs, closingNs, patienceNs, locksMax, waitersMax, 0);
-  }
-
   /** The production limits of a master with the default heap. */
   public static FileLockLimits of(Times times) {
     return of(times, DEFAULT_HEAP_BYTES);

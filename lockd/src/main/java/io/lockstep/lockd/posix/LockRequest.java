@@ -28,23 +28,6 @@ public record LockRequest(
     boolean blocking,
     int pid,
     long circleNs) {
-  /** A request that fails at once if it closes a circle. */
-  public LockRequest(
-      long session,
-      long operation,
-      long answeredBelow,
-      long inode,
-      boolean flock,
-      long owner,
-      long start,
-      long end,
-      Kind kind,
-      boolean blocking,
-      int pid) {
-    this(
-        session, operation, answeredBelow, inode, flock, owner, start, end, kind, blocking, pid, 0);
-  }
-
   /** What to do with the range. */
   public enum Kind {
     /** Lock it for reading, shared with other readers. */

@@ -27,7 +27,7 @@ class LeaseTableTest {
   private static final LeaseLimits SMALL =
       new LeaseLimits(10 * S, 100 * MS, S, 60 * S, 100 * MS, 2 * S, 60 * S, 4, 3, 6, 5, 2);
 
-  private LeaseTable table = new LeaseTable(SMALL);
+  private LeaseTable table = new LeaseTable(SMALL, LeaseRules.PRODUCTION);
   private long nowNs = 77;
 
   @Test
@@ -123,7 +123,7 @@ class LeaseTableTest {
 
   @Test
   void oneSessionCannotTakeAllLeases() {
-    table = new LeaseTable(LeaseLimits.of(Times.DEFAULT, 4 << 20));
+    table = new LeaseTable(LeaseLimits.of(Times.DEFAULT, 4 << 20), LeaseRules.PRODUCTION);
     serve();
     long inode = 0;
     while (acquire(11, ++inode, 1, LeaseMode.SHARED).stream().noneMatch(this::isRefusal)) {
@@ -136,7 +136,7 @@ class LeaseTableTest {
 
   @Test
   void oneSessionCannotFillAllQueues() {
-    table = new LeaseTable(LeaseLimits.of(Times.DEFAULT, 4 << 20));
+    table = new LeaseTable(LeaseLimits.of(Times.DEFAULT, 4 << 20), LeaseRules.PRODUCTION);
     serve();
     long inode = 0;
     do {

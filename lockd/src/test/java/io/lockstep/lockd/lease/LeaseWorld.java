@@ -337,7 +337,7 @@ final class LeaseWorld {
     network.clear();
     seal = null;
     index++;
-    table = new LeaseTable(LeaseLimits.of(Times.DEFAULT));
+    table = new LeaseTable(LeaseLimits.of(Times.DEFAULT), LeaseRules.PRODUCTION);
     Set<Long> sessions = Set.copyOf(clients.keySet());
     oracle.onStarted(sessions);
     graceEndNs = nowNs + Times.DEFAULT.graceNs();

@@ -95,7 +95,7 @@ class NameHoldersTest {
 
   private boolean isRefused(long request, long session) {
     return leases
-        .onChange(request, session, List.of(1L), Long.MAX_VALUE, nowNs)
+        .onChange(request, session, List.of(1L), null, Long.MAX_VALUE, nowNs)
         .contains(new LeaseEffect.AnswerChange(request, ErrorCode.BUSY));
   }
 

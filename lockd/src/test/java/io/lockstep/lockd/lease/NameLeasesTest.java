@@ -37,7 +37,7 @@ class NameLeasesTest {
     for (long directory : directories) {
       all.add(directory);
     }
-    return leases.onChange(lastRequest, session, all, nowNs + 30_000 * MS, nowNs);
+    return leases.onChange(lastRequest, session, all, null, nowNs + 30_000 * MS, nowNs);
   }
 
   private static LeaseEffect answered(long request) {
@@ -161,7 +161,7 @@ class NameLeasesTest {
   @Test
   void changeThatTimesOutIsNotAnsweredTwice() {
     leases.tryGrant(B, D, 7, nowNs);
-    leases.onChange(1, A, List.of(D), 500 * MS, nowNs);
+    leases.onChange(1, A, List.of(D), null, 500 * MS, nowNs);
     assertThat(leases.onTick(600 * MS))
         .contains(new LeaseEffect.AnswerChange(1, ErrorCode.LEASE_TIMEOUT));
     assertThat(leases.onRelease(B, D, 7)).isEmpty();

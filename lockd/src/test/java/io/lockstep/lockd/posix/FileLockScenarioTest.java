@@ -116,7 +116,8 @@ class FileLockScenarioTest {
         range[1].isEmpty() ? Long.MAX_VALUE : Long.parseLong(range[1]),
         Kind.valueOf(kind.toUpperCase(Locale.ROOT)),
         args.containsKey("wait"),
-        1);
+        1,
+        0);
   }
 
   private String rows() {

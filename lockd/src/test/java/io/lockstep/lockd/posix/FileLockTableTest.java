@@ -16,7 +16,8 @@ import org.junit.jupiter.api.Test;
 /** Tests cases of {@link FileLockTable} that random steps do not show by name. */
 class FileLockTableTest {
   private static final long S = 1_000_000_000;
-  private static final FileLockLimits LIMITS = new FileLockLimits(10 * S, 30 * S, S, S / 5, 8, 2);
+  private static final FileLockLimits LIMITS =
+      new FileLockLimits(10 * S, 30 * S, S, S / 5, 8, 2, 0);
   private static final long A = 11;
   private static final long B = 12;
 
@@ -32,7 +33,7 @@ class FileLockTableTest {
       long session, long inode, Kind kind, boolean blocking, long start, long end) {
     lastOperation++;
     return new LockRequest(
-        session, lastOperation, 0, inode, false, 5, start, end, kind, blocking, 42);
+        session, lastOperation, 0, inode, false, 5, start, end, kind, blocking, 42, 0);
   }
 
   private ErrorCode code(LockRequest request) {
@@ -254,7 +255,8 @@ class FileLockTableTest {
               start + 1,
               Kind.READ,
               false,
-              42);
+              42,
+              0);
       if (code(lock) != ErrorCode.OK) {
         return count;
       }
@@ -277,7 +279,7 @@ class FileLockTableTest {
 
   @Test
   void sessionWithAllItsWaitersLeavesSome() {
-    table = new FileLockTable(new FileLockLimits(10 * S, 30 * S, S, S / 5, 100, 14));
+    table = new FileLockTable(new FileLockLimits(10 * S, 30 * S, S, S / 5, 100, 14, 0));
     table.onStarted(List.of(), nowNs);
     code(request(A, Kind.WRITE, false, 0, 1));
     for (int i = 0; i < 14; i++) {
@@ -327,7 +329,7 @@ class FileLockTableTest {
   private LockRequest flock(long session, Kind kind, boolean blocking) {
     lastOperation++;
     return new LockRequest(
-        session, lastOperation, 0, 1, true, 5, 0, Long.MAX_VALUE, kind, blocking, 42);
+        session, lastOperation, 0, 1, true, 5, 0, Long.MAX_VALUE, kind, blocking, 42, 0);
   }
 
   @Test

@@ -112,7 +112,8 @@ final class FileLockWorld {
         end,
         kind,
         random.nextBoolean(),
-        77);
+        77,
+        0);
   }
 
   private void deliver(Client client, LockRequest request) {

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 class LockUsesTest {
   private static LockRequest lock(long session, long inode, long start) {
     return new LockRequest(
-        session, 1, 0, inode, false, 1, start, start + 1, LockRequest.Kind.WRITE, false, 1);
+        session, 1, 0, inode, false, 1, start, start + 1, LockRequest.Kind.WRITE, false, 1, 0);
   }
 
   @Test

@@ -184,20 +184,11 @@ public final class Restore {
   /**
    * Makes the directory.
    *
+   * @param master the name of the master; empty = the name of the directory
    * @param newCluster whether the names begin a new cluster, which no storage daemon knows
    * @param now the present time
    * @param progress receives the number of bytes after each part
    * @return the cluster
-   */
-  public long run(Path data, boolean newCluster, Instant now, LongConsumer progress)
-      throws IOException {
-    return run(data, "", newCluster, now, progress);
-  }
-
-  /**
-   * The same, for a master with a name of its own.
-   *
-   * @param master empty = the name of the directory
    */
   public long run(Path data, String master, boolean newCluster, Instant now, LongConsumer progress)
       throws IOException {

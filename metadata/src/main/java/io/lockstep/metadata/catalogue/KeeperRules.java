@@ -38,16 +38,6 @@ public class KeeperRules {
   }
 
   /**
-   * Returns its argument.
-   *
-   * @deprecated No longer asked: a closed set changes no size.
-   */
-  @Deprecated
-  protected boolean opensAnew(boolean settlingMayHaveBegun) {
-    return settlingMayHaveBegun;
-  }
-
-  /**
    * P8: whether a member in step may be marked ERR because of a report.
    *
    * @param heard whether the master still hears the member, or hears no other member in step that

@@ -55,31 +55,6 @@ public class PlacementRules {
       String zone,
       @Nullable Retired retirement,
       String diskClass) {
-    /** In no class. */
-    public Place(
-        UUID daemon,
-        String name,
-        long incarnation,
-        boolean heard,
-        long freeBytes,
-        String machine,
-        String zone,
-        @Nullable Retired retirement) {
-      this(daemon, name, incarnation, heard, freeBytes, machine, zone, retirement, "");
-    }
-
-    /** In no zone. */
-    public Place(
-        UUID daemon,
-        String name,
-        long incarnation,
-        boolean heard,
-        long freeBytes,
-        String machine,
-        @Nullable Retired retirement) {
-      this(daemon, name, incarnation, heard, freeBytes, machine, "", retirement);
-    }
-
     public boolean takesReplicas() {
       return heard && retirement == null;
     }

@@ -97,10 +97,6 @@ public final class ReplicaSetController {
   /** The pause after a failed settle: another try at once would fail in the same way. */
   private final RetryPause settlePause = new RetryPause(SETTLE_PAUSE_NS, SETTLE_PAUSE_MAX_NS);
 
-  public ReplicaSetController(SetConfig config, KeeperTimes times, long nowNs) {
-    this(config, times, KeeperRules.PRODUCTION, nowNs);
-  }
-
   public ReplicaSetController(SetConfig config, KeeperTimes times, KeeperRules rules, long nowNs) {
     this.config = config;
     this.times = times;
@@ -153,13 +149,10 @@ public final class ReplicaSetController {
     return decide(nowNs);
   }
 
-  /** A WO member reports that it has healed everything as of {@code epoch} (P9). */
-  public List<SetEffect> onHealed(
-      long ticket, long epoch, int memberId, long incarnation, long nowNs) {
-    return onHealed(ticket, epoch, memberId, incarnation, /* reopens= */ false, nowNs);
-  }
-
-  /** With {@code reopens}, the mounts learn that unsynced writes may be lost (I14). */
+  /**
+   * A WO member reports that it has healed everything as of {@code epoch} (P9). With {@code
+   * reopens}, the mounts learn that unsynced writes may be lost (I14).
+   */
   public List<SetEffect> onHealed(
       long ticket, long epoch, int memberId, long incarnation, boolean reopens, long nowNs) {
     Member member = config.member(memberId);
@@ -199,12 +192,11 @@ public final class ReplicaSetController {
     return decide(nowNs);
   }
 
-  /** The result of {@link SetEffect.SettleAll}. */
-  public List<SetEffect> onSettled(long settledRound, boolean complete, long nowNs) {
-    return onSettled(settledRound, complete, member -> false, nowNs);
-  }
-
-  /** The same, with a test of whether the run that a member names has stopped in order. */
+  /**
+   * The result of {@link SetEffect.SettleAll}.
+   *
+   * @param stoppedInOrder whether the run that a member names has stopped in order
+   */
   public List<SetEffect> onSettled(
       long settledRound, boolean complete, Predicate<Member> stoppedInOrder, long nowNs) {
     if (state == State.SETTLING && settledRound == round) {

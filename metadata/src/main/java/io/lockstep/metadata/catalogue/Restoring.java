@@ -70,16 +70,6 @@ public final class Restoring {
     return Math.max(floor, number + numbersIn(nowNs - takenNs) + 1);
   }
 
-  /**
-   * A jump that is far enough for any number.
-   *
-   * @deprecated Such jumps add up over several restores. Use {@link #raised}.
-   */
-  @Deprecated
-  public long distance() {
-    return floor + 1;
-  }
-
   private static long numbersIn(long timeNs) {
     return timeNs / SECOND_NS * PER_SECOND + timeNs % SECOND_NS * PER_SECOND / SECOND_NS;
   }

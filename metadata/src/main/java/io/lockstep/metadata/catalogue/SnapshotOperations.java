@@ -90,13 +90,9 @@ public final class SnapshotOperations {
         : badName(name);
   }
 
-  /** The reason why the volume cannot have a further snapshot of this name, or null if it can. */
-  public static @Nullable Reply refusal(VolumeSnapshotsRecord all, String name) {
-    return refusal(all, name, /* undoes= */ false);
-  }
-
   /**
-   * The same. Snapshots that undo a revert have a limit of their own, so they displace no other.
+   * The reason why the volume cannot have a further snapshot of this name, or null if it can.
+   * Snapshots that undo a revert have a limit of their own, so they displace no other.
    */
   public static @Nullable Reply refusal(VolumeSnapshotsRecord all, String name, boolean undoes) {
     if (badName(name) != null) {
@@ -153,16 +149,6 @@ public final class SnapshotOperations {
   /** Whether the bytes of a file must be kept before somebody may write it. */
   public static boolean isWanted(Namespace namespace, KvReader state, long inode) {
     return namespace.isWanted(state, snapshotsOf(namespace, state, inode), inode);
-  }
-
-  /**
-   * The file of which this half copy is made; 0 = it was given up.
-   *
-   * @deprecated No longer asked: a new leader gives up all half copies.
-   */
-  @Deprecated
-  public static long copiedFrom(Namespace namespace, KvReader state, long copy) {
-    return namespace.copiedFrom(state, snapshotsOf(namespace, state, copy), copy);
   }
 
   /** The snapshots of the volume of an inode, oldest first. */

@@ -36,31 +36,17 @@ public final class DiskPool {
       boolean heard,
       boolean stays,
       Space space,
-      String zone) {
-    /** In no zone. */
-    public Disk(
-        UUID daemon, String machine, String filesystem, boolean heard, boolean stays, Space space) {
-      this(daemon, machine, filesystem, heard, stays, space, "");
-    }
-  }
+      String zone) {}
 
   private final Map<UUID, Disk> disks;
   private final List<Disk> usable;
   private final Set<UUID> inClass;
   private final Set<UUID> slow;
 
-  public DiskPool(List<Disk> all) {
-    this(all, daemon -> true);
-  }
-
   /**
    * As the volumes of one class see it, which may use the disks of the {@code admitted} daemons.
+   * Some disks may be {@linkplain SlowDisks slow}.
    */
-  public DiskPool(List<Disk> all, Predicate<UUID> admitted) {
-    this(all, admitted, daemon -> false);
-  }
-
-  /** The same if some disks are {@linkplain SlowDisks slow}. */
   public DiskPool(List<Disk> all, Predicate<UUID> admitted, Predicate<UUID> isSlow) {
     this.slow = all.stream().map(Disk::daemon).filter(isSlow).collect(Collectors.toSet());
     this.inClass = all.stream().map(Disk::daemon).filter(admitted).collect(Collectors.toSet());

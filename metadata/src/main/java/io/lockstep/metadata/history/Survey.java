@@ -31,17 +31,7 @@ public record Survey(boolean heardAll, Group group, List<DaemonRow> daemons, Lis
       long standstillMs,
       List<MasterRow> masters,
       Set<String> answering,
-      boolean lacksRoom) {
-    /** Of masters that have room. */
-    public Group(
-        String leader,
-        long leadership,
-        long standstillMs,
-        List<MasterRow> masters,
-        Set<String> answering) {
-      this(leader, leadership, standstillMs, masters, answering, false);
-    }
-  }
+      boolean lacksRoom) {}
 
   /**
    * Immutable.
@@ -50,10 +40,6 @@ public record Survey(boolean heardAll, Group group, List<DaemonRow> daemons, Lis
    */
   public record Volume(
       VolumeRecord record, Usage charged, List<SetConfig> sets, List<AccountRow> accounts) {
-    public Volume(VolumeRecord record, Usage charged, List<SetConfig> sets) {
-      this(record, charged, sets, List.of());
-    }
-
     boolean isComplete() {
       return sets.stream().allMatch(set -> set.readers().size() >= record.getReplicas());
     }

@@ -181,23 +181,6 @@ final class KeptObjects {
         && state.get(KeyLayout.setIndex(inode.set(), object)) == null;
   }
 
-  /** The file of which this object is to become a copy; 0 = none. Reads what all snapshots keep. */
-  static long copiedFrom(KvReader state, List<SnapshotRecord> snapshots, long object) {
-    long[] found = {0};
-    for (SnapshotRecord each : snapshots) {
-      state.scan(
-          KeptRows.key(each.getSnapshot(), new byte[] {KeyLayout.OBJECT}),
-          (key, value) -> {
-            KeptObjectRecord kept = KeptRows.decodeObject(KeptRows.decode(value));
-            if (!kept.getWhole() && kept.getObject() == object) {
-              found[0] = Keys.number(KeptRows.keyIn(key), Keys.FIRST_ID);
-            }
-            return found[0] == 0;
-          });
-    }
-    return found[0];
-  }
-
   /** The snapshot for which a copy of this file is being made; 0 = none. */
   private long copying(long inode) {
     for (SnapshotRecord each : snapshots) {

@@ -323,16 +323,6 @@ public final class Namespace {
     return KeptObjects.isHalf(state, object);
   }
 
-  /**
-   * The file of which such a copy is made; 0 = it was given up.
-   *
-   * @deprecated No longer asked: a new leader gives up all half copies.
-   */
-  @Deprecated
-  public long copiedFrom(KvReader state, List<SnapshotRecord> snapshots, long object) {
-    return KeptObjects.copiedFrom(state, snapshots, object);
-  }
-
   /** Begins to keep the bytes of a file. Names the object that must become a copy of it, if any. */
   public KeepObjectReply keepObject(
       KvTransaction transaction, List<SnapshotRecord> snapshots, long inode, long nowNs) {
@@ -405,18 +395,9 @@ public final class Namespace {
   }
 
   /**
-   * Takes over what the members of a set hold, after a restore of an older state.
-   *
-   * @deprecated Its work has no bound: use {@link #tryAdopt}.
+   * Takes over what the members of a set hold, after a restore of an older state. Its work is
+   * bounded: returns false if the same objects need another call.
    */
-  @Deprecated
-  public void adopt(KvTransaction transaction, long root, AdoptObjects found, Stamp stamp) {
-    while (!tryAdopt(transaction, root, found, stamp)) {
-      // Each try drops further segments.
-    }
-  }
-
-  /** One step of {@link #adopt}. Returns false if the same objects need another one. */
   public boolean tryAdopt(KvTransaction transaction, long root, AdoptObjects found, Stamp stamp) {
     Change change = new Change(transaction, Timestamps.ofWall(stamp.wallTimeNs()));
     boolean done = new FoundObjects(change, root, found.getSet()).tryAdopt(found.getItemsList());

@@ -77,12 +77,11 @@ public final class LogRepair {
    */
   public record Damage(long index, Path file, long position, boolean isUnfinished, int following) {}
 
-  /** Returns the first damage, or null if every entry can be read. */
-  public static @Nullable Damage find(MasterDirectory directory) throws IOException {
-    return find(directory, true);
-  }
-
-  /** The same, and leaves the state alone if that is known to be unreadable. */
+  /**
+   * Returns the first damage, or null if every entry can be read.
+   *
+   * @param readsState false if the state is known to be unreadable
+   */
   public static @Nullable Damage find(MasterDirectory directory, boolean readsState)
       throws IOException {
     NavigableMap<Long, Path> segments = segments(directory);

@@ -305,15 +305,6 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     return gating(confining(keepingHistory(routing(lockd, routes))));
   }
 
-  /**
-   * @deprecated a master always records events: use {@link #serving(LockdServer,
-   *     RequestRouter.Builder)}
-   */
-  @Deprecated
-  public LeaderGate serving(LockdServer lockd, RequestRouter.Builder routes, boolean history) {
-    return history ? serving(lockd, routes) : gating(confining(routing(lockd, routes)));
-  }
-
   private RequestHandler routing(LockdServer lockd, RequestRouter.Builder routes) {
     return routes
         .route(lockd.observing(this), CLIENT_KINDS)

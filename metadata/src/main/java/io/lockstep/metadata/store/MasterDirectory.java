@@ -2,7 +2,6 @@ package io.lockstep.metadata.store;
 
 import io.lockstep.core.DirectoryLock;
 import io.lockstep.core.DurableFiles;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Shell;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -130,16 +129,11 @@ public final class MasterDirectory implements AutoCloseable {
    * last: no master starts in a directory where this was interrupted.
    *
    * @param cluster 0 = a new cluster
+   * @param level the feature level of the state
    * @param state writes the content of {@code state/}
    * @return the cluster
    * @throws IOException with one line that tells the user what to do, if the directory has data
    */
-  public static long make(Path path, long cluster, String master, Content state)
-      throws IOException {
-    return make(path, cluster, master, FeatureLevel.FIRST, state);
-  }
-
-  /** The same for a state of this feature level. */
   public static long make(Path path, long cluster, String master, int level, Content state)
       throws IOException {
     boolean isNew = Files.notExists(path);

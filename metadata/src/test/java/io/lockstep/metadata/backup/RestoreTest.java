@@ -77,7 +77,8 @@ class RestoreTest {
   }
 
   private long restore(byte[] bytes, boolean newCluster, Instant now) throws IOException {
-    return Restore.open(new ByteArrayInputStream(bytes)).run(data, newCluster, now, count -> {});
+    return Restore.open(new ByteArrayInputStream(bytes))
+        .run(data, "", newCluster, now, count -> {});
   }
 
   @ParameterizedTest
@@ -123,7 +124,7 @@ class RestoreTest {
 
     Restore restore = Restore.open(new ByteArrayInputStream(backup));
     restore.acceptDamage();
-    assertThat(restore.run(data, false, NOW, count -> {})).isEqualTo(CLUSTER);
+    assertThat(restore.run(data, "", false, NOW, count -> {})).isEqualTo(CLUSTER);
   }
 
   private void refused(byte[] bytes, String reason) throws IOException {
@@ -161,7 +162,7 @@ class RestoreTest {
     data = directory.resolve("again");
     Restore again = Restore.open(new ByteArrayInputStream(backup));
     again.beginAbove(ahead);
-    again.run(data, false, NOW, bytes -> {});
+    again.run(data, "", false, NOW, bytes -> {});
     assertThat(nextInode()).isGreaterThan(ahead + 1_000_000_000);
   }
 

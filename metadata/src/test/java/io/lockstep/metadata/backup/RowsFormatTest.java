@@ -188,7 +188,8 @@ class RowsFormatTest {
   /** The rows of the restored master, in hex. */
   private Map<String, String> restored(byte[] backup, String name) throws IOException {
     Path data = directory.resolve(name);
-    Restore.open(new ByteArrayInputStream(backup)).run(data, false, TAKEN.plusSeconds(60), _ -> {});
+    Restore.open(new ByteArrayInputStream(backup))
+        .run(data, "", false, TAKEN.plusSeconds(60), _ -> {});
     try (RocksKvStore store =
             RocksKvStore.open(DurableFiles.list(data.resolve("state")).getFirst());
         KvStore.Snapshot state = store.snapshot()) {

@@ -102,11 +102,17 @@ final class KeeperScript {
         Member member = keeper.config().member(Integer.parseInt(words.get(0)));
         show(
             keeper.onHealed(
-                ++lastTicket, keeper.config().epoch(), member.id(), runs.get(member.id()), nowNs));
+                ++lastTicket,
+                keeper.config().epoch(),
+                member.id(),
+                runs.get(member.id()),
+                /* reopens= */ false,
+                nowNs));
       }
       case "pending" ->
           show(keeper.onPendingAnswered(askedRound, words.get(0).equals("clean"), nowNs));
-      case "settled" -> show(keeper.onSettled(settleRound, words.get(0).equals("yes"), nowNs));
+      case "settled" ->
+          show(keeper.onSettled(settleRound, words.get(0).equals("yes"), any -> false, nowNs));
       default -> throw Check.unreachable("unknown command in '%s'", line);
     }
   }

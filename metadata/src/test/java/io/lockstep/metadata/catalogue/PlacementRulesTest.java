@@ -45,7 +45,8 @@ class PlacementRulesTest {
   }
 
   private void place(int id, boolean heard, long freeBytes, String machine, Retired retired) {
-    Place place = new Place(daemon(id), "storage-" + id, 1, heard, freeBytes, machine, retired);
+    Place place =
+        new Place(daemon(id), "storage-" + id, 1, heard, freeBytes, machine, "", retired, "");
     places.put(daemon(id), place);
   }
 
@@ -96,7 +97,8 @@ class PlacementRulesTest {
   void rebuiltReplicaGoesToAnotherZoneThoughThatHasLessRoom() {
     for (int id : List.of(1, 5)) {
       places.put(
-          daemon(id), new Place(daemon(id), "storage-" + id, 1, true, 99_000, "", "east", null));
+          daemon(id),
+          new Place(daemon(id), "storage-" + id, 1, true, 99_000, "", "east", null, ""));
     }
     retire(2, true, null, false);
     assertThat(run()).isEqualTo("+storage-4 healed -storage-2");

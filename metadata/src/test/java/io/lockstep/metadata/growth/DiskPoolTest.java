@@ -40,6 +40,7 @@ class DiskPoolTest {
         fields[1],
         true,
         true,
-        new Space(total, used, total - used, 0));
+        new Space(total, used, total - used, 0),
+        "");
   }
 }

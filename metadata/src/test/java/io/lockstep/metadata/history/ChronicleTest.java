@@ -45,7 +45,8 @@ class ChronicleTest extends HistoryCase {
     return new Survey.Volume(
         VolumeRecord.newBuilder().setVolume(id).setName("v" + id).setReplicas(3).build(),
         new Usage(0, 0),
-        List.of(new SetConfig(id, 1, 2, true, members)));
+        List.of(new SetConfig(id, 1, 2, true, members)),
+        List.of());
   }
 
   @Test
@@ -163,7 +164,10 @@ class ChronicleTest extends HistoryCase {
     Survey.Volume raised = volume(1, "RW RW WO");
     volumes.add(
         new Survey.Volume(
-            raised.record().toBuilder().setReplicas(2).build(), raised.charged(), raised.sets()));
+            raised.record().toBuilder().setReplicas(2).build(),
+            raised.charged(),
+            raised.sets(),
+            List.of()));
     pass(1);
     volumes.set(0, raised);
     pass(9);
@@ -220,7 +224,7 @@ class ChronicleTest extends HistoryCase {
 
   private void show(VolumeRecord.Builder volume, long files) {
     volumes.clear();
-    volumes.add(new Survey.Volume(volume.build(), new Usage(files + 1, 0), List.of()));
+    volumes.add(new Survey.Volume(volume.build(), new Usage(files + 1, 0), List.of(), List.of()));
     pass(3);
   }
 

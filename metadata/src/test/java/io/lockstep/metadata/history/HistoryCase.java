@@ -80,7 +80,7 @@ abstract class HistoryCase {
       Survey survey =
           new Survey(
               nowMs - beganMs >= 10_000,
-              new Survey.Group("m1", beganMs, 0, List.of(follower.build()), answering),
+              new Survey.Group("m1", beganMs, 0, List.of(follower.build()), answering, false),
               disks.stream().map(DaemonRow.Builder::build).toList(),
               volumes);
       RecordEvents events =

@@ -120,7 +120,8 @@ class OldMastersTest {
       masters.stop("m1", "m2");
       DurableFiles.deleteTree(masters.path("m1"));
       try (MasterDirectory kept = MasterDirectory.open(masters.path("m2"), 0, "")) {
-        Restore.of(kept, index -> {}).run(masters.path("m1"), false, Instant.now(), bytes -> {});
+        Restore.of(kept, index -> {})
+            .run(masters.path("m1"), "", false, Instant.now(), bytes -> {});
       }
       masters.start("m1");
       assertThat(masters.read(masters.leader())).isEqualTo(2);

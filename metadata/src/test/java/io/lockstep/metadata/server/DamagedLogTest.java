@@ -95,7 +95,7 @@ class DamagedLogTest {
 
   private Damage find() throws IOException {
     try (MasterDirectory directory = MasterDirectory.open(data, 0, "")) {
-      return LogRepair.find(directory);
+      return LogRepair.find(directory, true);
     }
   }
 
@@ -117,10 +117,10 @@ class DamagedLogTest {
           .hasMessageContaining("lockstep master repair --data " + data);
     }
     try (MasterDirectory directory = MasterDirectory.open(data, 0, "")) {
-      Damage damage = LogRepair.find(directory);
+      Damage damage = LogRepair.find(directory, true);
       assertThat(damage.isUnfinished()).isTrue();
       assertThat(LogRepair.cut(directory, damage)).isNotEmptyFile();
-      assertThat(LogRepair.find(directory)).isNull();
+      assertThat(LogRepair.find(directory, true)).isNull();
     }
     try (MasterFixture master = new MasterFixture(data, 1)) {
       Request again = master.create(session.getSession(), session.getRoot(), "b", false);

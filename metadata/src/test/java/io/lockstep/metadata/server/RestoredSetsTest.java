@@ -38,7 +38,7 @@ class RestoredSetsTest {
     }
     Path data = directory.resolve("restored");
     Restore.open(new ByteArrayInputStream(backup.toByteArray()))
-        .run(data, false, Instant.now().plusSeconds(60), bytes -> {});
+        .run(data, "", false, Instant.now().plusSeconds(60), bytes -> {});
 
     try (MasterFixture master = new MasterFixture(data, 3)) {
       Request adopt =

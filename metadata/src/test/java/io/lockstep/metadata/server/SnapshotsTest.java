@@ -152,7 +152,9 @@ class SnapshotsTest {
       assertThat(master.call(create(name, 1)).getMessage())
           .contains("control character")
           .doesNotContain(name);
-      assertThat(SnapshotOperations.refusal(VolumeSnapshotsRecord.getDefaultInstance(), name))
+      assertThat(
+              SnapshotOperations.refusal(
+                  VolumeSnapshotsRecord.getDefaultInstance(), name, /* undoes= */ false))
           .isNull();
     }
     master.ok(create("früh um 8", 2));

@@ -47,14 +47,9 @@ public final class BufferBudget {
   }
 
   /**
-   * Takes {@code bytes} from the budget. Waits for them if necessary, and throws TIMED_OUT after
-   * that time.
+   * Takes {@code bytes} from the budget, for a file of this replica set. Waits for them if
+   * necessary, and throws TIMED_OUT after that time.
    */
-  public void take(long bytes, long timeoutNs) throws Outcome {
-    take(0, bytes, timeoutNs);
-  }
-
-  /** The same for a file of this replica set. */
   public void take(long set, long bytes, long timeoutNs) throws Outcome {
     Waiter waiter;
     lock.lock();
@@ -98,10 +93,6 @@ public final class BufferBudget {
   private void count(long set, long bytes) {
     used += bytes;
     usedBySet.merge(set, bytes, Long::sum);
-  }
-
-  public void give(long bytes) {
-    give(0, bytes);
   }
 
   public void give(long set, long bytes) {

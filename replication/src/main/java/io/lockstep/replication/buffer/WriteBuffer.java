@@ -11,7 +11,6 @@ import io.lockstep.wire.message.RefreshInodes;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -67,9 +66,6 @@ public final class WriteBuffer {
   @GuardedBy("lock")
   private long told;
 
-  @GuardedBy("lock")
-  private long grantedVersion;
-
   /** Written under the lock. */
   private volatile long bytesVersion;
 
@@ -78,10 +74,6 @@ public final class WriteBuffer {
   private boolean sizeLeftToMembers;
 
   private final Resizes resizes = new Resizes();
-
-  public WriteBuffer(long inode) {
-    this(inode, ctimeNs -> false);
-  }
 
   /**
    * @param isCtimeReplaced whether the master will replace a ctime, even by an earlier one (P27)
@@ -122,20 +114,6 @@ public final class WriteBuffer {
     } finally {
       lock.unlock();
     }
-  }
-
-  /**
-   * As {@link #tryWrite} at the end of the file. {@code at} gets the offset before the agent can
-   * send the bytes, under the lock.
-   */
-  public Written tryAppend(ByteBuffer source, long wallTimeNs, LongConsumer at) {
-    return tryPlace(
-        end -> {
-          at.accept(end);
-          return end;
-        },
-        source,
-        wallTimeNs);
   }
 
   /**
@@ -232,28 +210,6 @@ public final class WriteBuffer {
     }
   }
 
-  /**
-   * Returns {@code master} with what only this mount knows. This also works just after the release
-   * of the lease, for an answer that the master gave before it had the last change.
-   *
-   * @deprecated After the release, it misses an answer that has the token of the lease. Use {@code
-   *     ReplicationClient.withHeldValues} with {@code releasesFromNow}.
-   */
-  @Deprecated
-  public Attributes overlay(Attributes master) {
-    lock.lock();
-    try {
-      boolean masterIsBehind = Convert.token(master.getSizeToken()).isOlderThan(token);
-
-      // A segment changes the size without moving the token (P26), also after a lease that was not
-      // used.
-      boolean unused = master.hasLayout() && version == grantedVersion;
-      return owned || (masterIsBehind && !unused) ? withHeldValues(master) : master;
-    } finally {
-      lock.unlock();
-    }
-  }
-
   /** Returns {@code master} with the size, blocks and times of the latest lease. */
   public Attributes withHeldValues(Attributes master) {
     lock.lock();
@@ -281,7 +237,6 @@ public final class WriteBuffer {
       owned = exclusive;
       wasOwned |= exclusive;
       if (exclusive) {
-        grantedVersion = version;
         token = newToken;
       }
     } finally {
@@ -340,21 +295,6 @@ public final class WriteBuffer {
     try {
       sizeLeftToMembers = true;
       token = Token.NONE;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  /**
-   * Has the size sent again.
-   *
-   * @deprecated Nothing replaces a size under the token of its writer.
-   */
-  @Deprecated
-  public void markUntold() {
-    lock.lock();
-    try {
-      nextVersion();
     } finally {
       lock.unlock();
     }

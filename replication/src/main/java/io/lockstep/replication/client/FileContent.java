@@ -5,6 +5,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.replication.writes.DirectWrite;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Durability;
@@ -97,16 +98,13 @@ public interface FileContent {
    * maximum size of a file.
    *
    * @param offset where, or -1 to append
-   * @param sync O_SYNC: durable on every RW member, with size and times, before this returns
+   * @param durability what is durable on every RW member before this returns. {@code
+   *     DATA_AND_TIMES} is O_SYNC. {@code DATA} is O_DSYNC, which leaves the times to a later
+   *     fsync.
    * @return the offset written at
    */
-  long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor) throws Outcome;
-
-  /** The same, and {@code DATA} is O_DSYNC: the times are left to a later fsync. */
-  default long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
-      throws Outcome {
-    return write(offset, source, durability != Durability.RECEIVED, descriptor);
-  }
+  long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
+      throws Outcome;
 
   /** The same, but fails with CONFLICT, and writes nothing, unless the file ends there. */
   default long writeAtEnd(
@@ -120,7 +118,7 @@ public interface FileContent {
    */
   default long writeMapped(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
       throws Outcome {
-    return write(offset, source, sync, descriptor);
+    return write(offset, source, DirectWrite.durability(sync), descriptor);
   }
 
   /**
@@ -246,17 +244,6 @@ public interface FileContent {
    * blocks.
    */
   default Attributes withHeldValues(Attributes fromMaster) {
-    return attributes(fromMaster);
-  }
-
-  /**
-   * The same, and corrects some older answers also after the release of the lease.
-   *
-   * @deprecated It cannot recognize all of them. Use {@link #withHeldValues}, and ask the master
-   *     again if {@code ReplicationClient.releasesFromNow} says so.
-   */
-  @Deprecated
-  default Attributes attributes(Attributes fromMaster) {
     return fromMaster;
   }
 

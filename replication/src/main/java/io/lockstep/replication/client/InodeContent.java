@@ -213,12 +213,6 @@ final class InodeContent implements FileContent {
   }
 
   @Override
-  public long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
-      throws Outcome {
-    return write(offset, source, DirectWrite.durability(sync), descriptor);
-  }
-
-  @Override
   public long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
       throws Outcome {
     return write(offset, source, durability, descriptor.begin());
@@ -627,12 +621,6 @@ final class InodeContent implements FileContent {
   @Override
   public Attributes withHeldValues(Attributes fromMaster) {
     return pieces.withHeldValues(fromMaster);
-  }
-
-  @Deprecated
-  @Override
-  public Attributes attributes(Attributes fromMaster) {
-    return pieces.overlay(fromMaster);
   }
 
   @Override

@@ -254,17 +254,6 @@ final class OpenContent implements FileContent {
   }
 
   @Override
-  public long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
-      throws Outcome {
-    InodeContent content = enterWhenRoom();
-    try {
-      return content.write(offset, source, sync, descriptor);
-    } finally {
-      leave();
-    }
-  }
-
-  @Override
   public long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
       throws Outcome {
     InodeContent content = enterWhenRoom();
@@ -504,13 +493,6 @@ final class OpenContent implements FileContent {
   public Attributes withHeldValues(Attributes fromMaster) {
     InodeContent content = active;
     return content == null ? fromMaster : content.withHeldValues(fromMaster);
-  }
-
-  @Deprecated
-  @Override
-  public Attributes attributes(Attributes fromMaster) {
-    InodeContent content = active;
-    return content == null ? fromMaster : content.attributes(fromMaster);
   }
 
   @Override

@@ -37,7 +37,6 @@ import io.lockstep.wire.message.LeaseGrant;
 import io.lockstep.wire.message.LeaseMode;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.SessionReply;
-import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SetEpoch;
 import io.lockstep.wire.posix.AccountIds;
 import java.nio.ByteBuffer;
@@ -80,32 +79,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   /**
    * @param master the connection to the master and lockd; it numbers mutations and repeats requests
    * @param agent for this client alone
-   */
-  public ReplicationClient(
-      Peer master,
-      PeerDirectory peers,
-      Agent agent,
-      Times times,
-      ReplicationOptions options,
-      SessionReply session) {
-    this(master, peers, agent, times, options, session, Waits.PARK);
-  }
-
-  /**
    * @param waits how callers' threads wait; tests on virtual time bring their own
-   */
-  public ReplicationClient(
-      Peer master,
-      PeerDirectory peers,
-      Agent agent,
-      Times times,
-      ReplicationOptions options,
-      SessionReply session,
-      Waits waits) {
-    this(master, peers, agent, times, options, session, waits, EagerLockHooks.PRODUCTION);
-  }
-
-  /**
    * @param lockSeam for reproductions
    */
   public ReplicationClient(
@@ -322,15 +296,6 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     return content == null ? fromMaster : content.withHeldValues(fromMaster);
   }
 
-  /**
-   * @deprecated See {@link FileContent#attributes}.
-   */
-  @Deprecated
-  public Attributes overlay(Attributes fromMaster) {
-    InodeContent content = table.content(fromMaster.getInode());
-    return content == null ? fromMaster : content.attributes(fromMaster);
-  }
-
   /** See {@link OwnershipEnds#fromNow}. The test also holds while a file has no owner. */
   public LongPredicate releasesFromNow() {
     LongPredicate changedHands = engine.writes.ownershipEnds().fromNow();
@@ -392,18 +357,6 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   public boolean mayHaveSetuid(long inode) {
     InodeContent content = table.content(inode);
     return content == null || content.mayHaveSetuid();
-  }
-
-  /**
-   * Sets attributes of a regular file, which need not be open. Blocks as {@link FileContent} does.
-   */
-  public Attributes setAttributes(Attributes file, SetAttributes request) throws Outcome {
-    FileContent content = open(file);
-    try {
-      return content.setAttributes(request, content.newDescriptor(false));
-    } finally {
-      opened.close(file.getInode());
-    }
   }
 
   /** See {@link WrittenFiles#syncAll}. */
@@ -474,13 +427,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     session.useClusterClock(clock, isCtimeReplaced);
   }
 
-  /** A new session has replaced one that ended. Files can be used again. */
-  @Deprecated
-  public void onSessionReopened(SessionReply opened) {
-    onSessionReopened(opened, session.nowNs());
-  }
-
-  /** The same for a session that was opened at an earlier time. */
+  /** A new session, opened at this time, has replaced one that ended. Files can be used again. */
   public void onSessionReopened(SessionReply opened, long openedNs) {
     session.run(() -> changes.onReopened(opened, openedNs));
   }

@@ -53,12 +53,8 @@ public final class EagerLock {
 
   /**
    * @param leaseBase lease ids will be greater than this
+   * @param rules tests and reproductions of bugs use other decisions than production
    */
-  public EagerLock(long leaseBase) {
-    this(leaseBase, EagerLockRules.PRODUCTION);
-  }
-
-  /** With other decisions, for tests and reproductions of bugs. */
   public EagerLock(long leaseBase, EagerLockRules rules) {
     this.rules = rules;
     held = new HeldLease();

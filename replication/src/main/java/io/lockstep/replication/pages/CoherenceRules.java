@@ -56,16 +56,6 @@ public class CoherenceRules {
     return SizeRules.PRODUCTION;
   }
 
-  /**
-   * Returns its argument.
-   *
-   * @deprecated No longer asked: nothing replaces a size under the token of its writer.
-   */
-  @Deprecated
-  public boolean sendsSizeAgain(boolean writesWait) {
-    return writesWait;
-  }
-
   /** Whether a lease is released when its set reopens (P3): the next grant has the settled size. */
   public boolean releasesAtReopening() {
     return true;
@@ -209,13 +199,5 @@ public class CoherenceRules {
    */
   public boolean keepsLease(boolean writable, boolean setUnbroken) {
     return !writable && setUnbroken;
-  }
-
-  /**
-   * @deprecated Decides nothing. Any busy mount may answer a recall late (P42).
-   */
-  @Deprecated
-  public boolean letsReaderCatchUp() {
-    return true;
   }
 }

@@ -116,10 +116,6 @@ public final class KernelSizes {
   /** Whether there are {@link #forgetAt} files. Written under the lock. */
   private volatile boolean full;
 
-  public KernelSizes(Clock clock) {
-    this(clock, Set::of);
-  }
-
   /**
    * @param openNodes the files that programs have open, which are not forgotten
    */

@@ -57,14 +57,10 @@ public final class FileReads {
   }
 
   /**
-   * Reads at {@code offset} into the remaining bytes of {@code target}. Returns the number of
-   * bytes: fewer than asked only at the end of the file.
+   * Reads at {@code offset} into the remaining bytes of {@code target}. The file's bytes need not
+   * all be in its own object. Returns the number of bytes: fewer than asked only at the end of the
+   * file.
    */
-  public int read(long offset, ByteBuffer target) throws Outcome {
-    return read(offset, target, this::readNow);
-  }
-
-  /** The same for a file whose bytes need not all be in its own object. */
   public int read(long offset, ByteBuffer target, Step step) throws Outcome {
     return read(offset, target, ReceivedBytes.UNWANTED, step);
   }

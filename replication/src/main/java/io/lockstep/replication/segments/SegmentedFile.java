@@ -125,16 +125,6 @@ public final class SegmentedFile {
         : fromMaster;
   }
 
-  /**
-   * @deprecated Serves the released {@code FileContent.attributes}.
-   */
-  @Deprecated
-  @SuppressWarnings("ReferenceEquality") // The buffer returns its argument if the master is right.
-  public Attributes overlay(Attributes fromMaster) {
-    Attributes own = head.file().buffer().overlay(fromMaster);
-    return own == fromMaster ? own : withSegments(own);
-  }
-
   private Attributes withSegments(Attributes own) {
     return !layout.isLogged()
         ? own

@@ -47,17 +47,6 @@ public final class DirectWrite extends LockOp<Long> {
     this.begun = begun;
   }
 
-  /**
-   * A write with or without O_SYNC.
-   *
-   * @deprecated Name the {@link Durability}.
-   */
-  @Deprecated
-  public DirectWrite(
-      FileWrites file, long offset, byte[] bytes, boolean sync, Descriptor.Begun begun) {
-    this(file, offset, bytes, durability(sync), begun);
-  }
-
   /** What a write with or without O_SYNC waits for. */
   public static Durability durability(boolean sync) {
     return sync ? Durability.DATA_AND_TIMES : Durability.RECEIVED;

@@ -537,18 +537,6 @@ public final class FileWrites implements LeaseUser {
     owner.onReleased();
   }
 
-  /**
-   * Tells the listener that size and times have to come from the master again.
-   *
-   * @deprecated The end of the lease does that.
-   */
-  @Deprecated
-  public void outdateAttributes() {
-    if (buffer.wasOwned()) {
-      shared.attributesListener().accept(buffer.inode());
-    }
-  }
-
   // ---- the cluster
 
   /**

@@ -20,7 +20,7 @@ class WriteBufferFuzzTest {
 
   private static final class Run {
     final Random random;
-    final WriteBuffer buffer = new WriteBuffer(1);
+    final WriteBuffer buffer = new WriteBuffer(1, ctimeNs -> false);
     final byte[] oracle = new byte[RANGE];
     final byte[] member = new byte[RANGE];
     final List<ExtentBatch> inFlight = new ArrayList<>();

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
@@ -30,7 +31,8 @@ abstract class ClientCase {
 
   static long write(FileContent file, Descriptor descriptor, long offset, String text)
       throws Outcome {
-    return file.write(offset, ByteBuffer.wrap(text.getBytes(UTF_8)), false, descriptor);
+    return file.write(
+        offset, ByteBuffer.wrap(text.getBytes(UTF_8)), Durability.RECEIVED, descriptor);
   }
 
   static String read(FileContent file, long offset, int length) throws Outcome {

@@ -10,7 +10,6 @@ import io.lockstep.replication.leases.LeaseProposal;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.AcquireLease;
-import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.EagerLockRow;
 import io.lockstep.wire.message.LeaseCleared;
 import io.lockstep.wire.message.LeaseGrant;
@@ -347,17 +346,6 @@ class ClientLeasesTest extends ClientCase {
     assertThat(cluster.attributes(INODE).getSize()).isEqualTo(5);
     assertThat(cluster.requests).containsKey(Request.BodyCase.ANSWER_QUERY);
     assertThat(cluster.lockd.heldCount()).isEqualTo(1);
-  }
-
-  @Test
-  @SuppressWarnings("deprecation")
-  void answerThatTheMasterGaveBeforeTheReleaseDoesNotHideOwnWrites() throws Outcome {
-    FileContent file = cluster.mount().open(INODE);
-    Attributes early = cluster.attributes(INODE);
-    write(file, file.newDescriptor(false), 0, "hello");
-    cluster.time.pass(10 * SECOND_NS);
-    assertThat(cluster.lockd.heldCount()).isZero();
-    assertThat(file.attributes(early).getSize()).isEqualTo(5);
   }
 
   @Test

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -43,7 +44,7 @@ class LostLocksTest extends ClientCase {
   @Test
   void directWriteIsNotDone() throws Outcome {
     ByteBuffer late = ByteBuffer.wrap("late".getBytes(UTF_8));
-    assertNotDone(() -> file.write(0, late, true, descriptor));
+    assertNotDone(() -> file.write(0, late, Durability.DATA_AND_TIMES, descriptor));
   }
 
   @Test

@@ -10,6 +10,8 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.replication.writes.DirectWrite;
+import io.lockstep.wire.message.Durability;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -36,7 +38,7 @@ class OpenedAnewTest {
   }
 
   private void write(String text, boolean sync) throws Outcome {
-    file.write(0, ByteBuffer.wrap(text.getBytes(UTF_8)), sync, descriptor);
+    file.write(0, ByteBuffer.wrap(text.getBytes(UTF_8)), DirectWrite.durability(sync), descriptor);
   }
 
   private static void assertFails(ThrowingCallable call) {
@@ -132,8 +134,9 @@ class OpenedAnewTest {
           assertThat(cluster.member(1).object(INODE).synced).as("the fsync is under way").isTrue();
           cluster.members.forEach(member -> member.answerDelayNs = 0);
           byte[] whole = new byte[Limits.PAYLOAD_BYTES_MAX];
-          assertThatCode(
-                  () -> file.write(Limits.PAYLOAD_BYTES_MAX, ByteBuffer.wrap(whole), false, other))
+          assertThatCode(() ->
+                  file.write(
+                      Limits.PAYLOAD_BYTES_MAX, ByteBuffer.wrap(whole), Durability.RECEIVED, other))
               .doesNotThrowAnyException();
         });
     file.fsync(descriptor, true);

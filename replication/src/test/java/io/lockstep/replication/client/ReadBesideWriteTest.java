@@ -12,6 +12,7 @@ import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.session.RealTime;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.wire.message.Durability;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -46,9 +47,9 @@ class ReadBesideWriteTest {
         ((OpenContent) cluster.mount(ReplicationOptions.DEFAULT, seam).open(ClientCase.INODE))
             .enter();
     Descriptor direct = file.newDescriptor(true);
-    file.write(0, filled(1, 2 * PAGE), false, direct);
+    file.write(0, filled(1, 2 * PAGE), Durability.RECEIVED, direct);
     time.execute(() -> cluster.members.forEach(member -> member.writesWaitFor = gate));
-    write = threads.submit(() -> file.write(0, filled(2, 100), false, direct));
+    write = threads.submit(() -> file.write(0, filled(2, 100), Durability.RECEIVED, direct));
     WritesUnderWay writes = file.file().pages().writes();
     Await.until("the write is under way", () -> writes.unwatch(writes.watch(0, 1)) != null);
     return file;

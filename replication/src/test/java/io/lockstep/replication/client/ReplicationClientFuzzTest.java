@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.replication.writes.DirectWrite;
 import io.lockstep.wire.message.Caller;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -202,7 +203,11 @@ class ReplicationClientFuzzTest {
         bytes.putLong(value);
         cell(inode, first + i).add(written);
       }
-      file.write((long) first * CELL, bytes.flip(), random.nextInt(10) == 0, descriptor);
+      file.write(
+          (long) first * CELL,
+          bytes.flip(),
+          DirectWrite.durability(random.nextInt(10) == 0),
+          descriptor);
       written.ended = ++step;
     }
 

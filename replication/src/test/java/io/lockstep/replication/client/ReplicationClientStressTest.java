@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.session.RealTime;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.replication.writes.DirectWrite;
+import io.lockstep.wire.message.Durability;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -84,7 +86,10 @@ class ReplicationClientStressTest {
       for (int i = 1; i <= ROUNDS; i++) {
         int mount = random.nextInt(20) == 0 ? 1 : 0;
         ByteBuffer value = ByteBuffer.allocate(CELL).putLong(i).flip();
-        files.get(mount).write(offset, value, random.nextInt(50) == 0, descriptors[mount]);
+        files
+            .get(mount)
+            .write(
+                offset, value, DirectWrite.durability(random.nextInt(50) == 0), descriptors[mount]);
         int other = random.nextInt(20) == 0 ? 1 - mount : mount;
         ByteBuffer read = ByteBuffer.allocate(CELL);
         files.get(other).read(offset, read);
@@ -105,7 +110,7 @@ class ReplicationClientStressTest {
       Descriptor descriptor = file.newDescriptor(false);
       for (int i = 0; i < ROUNDS; i++) {
         ByteBuffer value = ByteBuffer.allocate(CELL).putLong(((long) thread << 32) | i).flip();
-        file.write(-1, value, false, descriptor);
+        file.write(-1, value, Durability.RECEIVED, descriptor);
         if (i % 10 == 0) {
           file.flush(descriptor);
         }

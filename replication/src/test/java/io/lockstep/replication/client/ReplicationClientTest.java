@@ -11,6 +11,7 @@ import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
@@ -216,7 +217,7 @@ class ReplicationClientTest extends ClientCase {
     SetAttributes.Builder set = SetAttributes.newBuilder().setInode(INODE);
     file.setAttributes(set.setMtime(Convert.timestamp(42)).build(), descriptor);
 
-    file.write(0, ByteBuffer.allocate(5), /* sync= */ true, descriptor);
+    file.write(0, ByteBuffer.allocate(5), Durability.DATA_AND_TIMES, descriptor);
     assertThat(cluster.lastUpdate.hasMtime()).isTrue();
     assertThat(cluster.lastUpdate.getMtimeChosen()).isFalse();
   }
@@ -298,7 +299,11 @@ class ReplicationClientTest extends ClientCase {
   @Test
   void synchronousWriteIsDurableWhenItReturns() throws Outcome {
     FileContent file = cluster.mount().open(INODE);
-    file.write(0, ByteBuffer.wrap("hello".getBytes(UTF_8)), true, file.newDescriptor(false));
+    file.write(
+        0,
+        ByteBuffer.wrap("hello".getBytes(UTF_8)),
+        Durability.DATA_AND_TIMES,
+        file.newDescriptor(false));
     assertThat(onMember(2)).isEqualTo("hello");
     assertThat(cluster.member(2).object(INODE).timesSynced).isTrue();
     assertThat(cluster.member(2).object(INODE).isDirty()).isTrue();
@@ -333,7 +338,7 @@ class ReplicationClientTest extends ClientCase {
     byte[] block = new byte[64 << 10];
     for (int i = 0; i < 64; i++) {
       Arrays.fill(block, (byte) i);
-      file.write((long) i * block.length, ByteBuffer.wrap(block), false, descriptor);
+      file.write((long) i * block.length, ByteBuffer.wrap(block), Durability.RECEIVED, descriptor);
     }
     file.fsync(descriptor, true);
     assertThat(cluster.member(1).object(INODE).bytes).hasSize(64 * block.length);
@@ -444,7 +449,7 @@ class ReplicationClientTest extends ClientCase {
     byte[] block = new byte[128 << 10];
     new Random(1).nextBytes(block);
     for (int i = 0; i < 64; i++) {
-      file.write((long) i * block.length, ByteBuffer.wrap(block), false, descriptor);
+      file.write((long) i * block.length, ByteBuffer.wrap(block), Durability.RECEIVED, descriptor);
     }
     file.fsync(descriptor, true);
     assertThat(cluster.member(1).object(INODE).bytes).hasSize(64 * block.length);

@@ -19,7 +19,7 @@ class EagerLockTest {
   private static final Range A_TAIL = new Range(5, 15);
   private static final Range B = new Range(20, 30);
 
-  private final EagerLock lock = new EagerLock(0);
+  private final EagerLock lock = new EagerLock(0, EagerLockRules.PRODUCTION);
 
   private List<LockEffect> check(List<LockEffect> effects) {
     lock.checkInvariant();

@@ -3,6 +3,7 @@ package io.lockstep.replication.leases;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.replication.eagerlock.EagerLock;
+import io.lockstep.replication.eagerlock.EagerLockRules;
 import io.lockstep.wire.message.LeaseMode;
 import org.junit.jupiter.api.Test;
 
@@ -14,8 +15,8 @@ class PiggybackedLeasesTest {
     long first = leases.propose(7, LeaseMode.SHARED).lease();
     long second = leases.propose(8, LeaseMode.SHARED).lease();
     leases.onForgotten(8, second + 1);
-    assertThat(new EagerLock(leases.base(7)).mayRide(first)).isTrue();
-    assertThat(new EagerLock(leases.base(8)).mayRide(second)).isFalse();
+    assertThat(new EagerLock(leases.base(7), EagerLockRules.PRODUCTION).mayRide(first)).isTrue();
+    assertThat(new EagerLock(leases.base(8), EagerLockRules.PRODUCTION).mayRide(second)).isFalse();
   }
 
   @Test
@@ -31,8 +32,11 @@ class PiggybackedLeasesTest {
     leases.onCreated(used, 8);
     leases.onCreated(opened, 9);
 
-    assertThat(new EagerLock(leases.base(7)).mayRide(untouched.lease())).isTrue();
-    assertThat(new EagerLock(leases.base(8)).mayRide(used.lease())).isFalse();
-    assertThat(new EagerLock(leases.base(9)).mayRide(opened.lease())).isFalse();
+    assertThat(new EagerLock(leases.base(7), EagerLockRules.PRODUCTION).mayRide(untouched.lease()))
+        .isTrue();
+    assertThat(new EagerLock(leases.base(8), EagerLockRules.PRODUCTION).mayRide(used.lease()))
+        .isFalse();
+    assertThat(new EagerLock(leases.base(9), EagerLockRules.PRODUCTION).mayRide(opened.lease()))
+        .isFalse();
   }
 }

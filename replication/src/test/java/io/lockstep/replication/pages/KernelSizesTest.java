@@ -4,13 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Range;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class KernelSizesTest {
   private static final long NODE = 7;
 
   private final ManualAgent time = new ManualAgent();
-  private final KernelSizes sizes = new KernelSizes(time);
+  private final KernelSizes sizes = new KernelSizes(time, Set::of);
 
   private boolean mayIgnore(long size) {
     return sizes.mayIgnore(NODE, size, time.nowNs());

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 /** How many flushes may be in flight, and who goes next. */
 class FlushSlotsTest {
-  private final WriteBuffer buffer = new WriteBuffer(1);
+  private final WriteBuffer buffer = new WriteBuffer(1, ctimeNs -> false);
   private final ExtentBatch small = flushOf(0, 4 << 10);
   private final ExtentBatch large = flushOf(1 << 20, 64 << 10);
   private final FlushSlots slots = new FlushSlots(2);

@@ -38,6 +38,7 @@ class LossesTest {
 
   private static Losses of(long inode) {
     Counters counters = ReflectionSupport.newInstance(Counters.class);
-    return new Losses(counters, new WriteBuffer(inode), changed -> {}, code -> {}, code -> {});
+    return new Losses(
+        counters, new WriteBuffer(inode, ctimeNs -> false), changed -> {}, code -> {}, code -> {});
   }
 }

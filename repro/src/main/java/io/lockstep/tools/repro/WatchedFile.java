@@ -6,6 +6,7 @@ import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.SetAttributes;
 import java.nio.ByteBuffer;
 
@@ -20,11 +21,11 @@ final class WatchedFile implements FileContent {
   }
 
   @Override
-  public long write(long offset, ByteBuffer source, boolean sync, Descriptor descriptor)
+  public long write(long offset, ByteBuffer source, Durability durability, Descriptor descriptor)
       throws Outcome {
     watch.beginWrite();
     try {
-      return file.write(offset, source, sync, descriptor);
+      return file.write(offset, source, durability, descriptor);
     } finally {
       watch.endWrite();
     }

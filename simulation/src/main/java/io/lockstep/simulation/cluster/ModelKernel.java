@@ -8,7 +8,6 @@ import io.lockstep.fs.kernel.KernelCaches.Answer;
 import io.lockstep.fs.kernel.KernelCaches.Name;
 import io.lockstep.fs.kernel.KernelWrites;
 import io.lockstep.fs.kernel.Write;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
@@ -57,14 +56,6 @@ public final class ModelKernel {
     KernelCache notices = new KernelCache(new Notices());
     this.caches = new KernelCaches(vfs, notices, 0, () -> false, inodes::containsKey);
     this.writes = new KernelWrites(vfs, caches, new KernelWrites.Notes() {});
-  }
-
-  /**
-   * @deprecated the rules decide nothing
-   */
-  @Deprecated
-  public ModelKernel(Vfs vfs, NameCacheRules rules, Runnable delay) {
-    this(vfs, delay);
   }
 
   /** Begins with what an earlier process of the mount has told the kernel. */

@@ -8,7 +8,6 @@ import io.lockstep.core.Times;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.locks.LockDelegationRules;
-import io.lockstep.fs.names.NameCacheRules;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.catalogue.KeeperRules;
@@ -195,22 +194,6 @@ public final class Variants {
     return this;
   }
 
-  /**
-   * @deprecated the leader always records events
-   */
-  @Deprecated
-  public Variants withHistory() {
-    return this;
-  }
-
-  /**
-   * @deprecated masters always look out for old logs (P30)
-   */
-  @Deprecated
-  public Variants withGuardedLogs() {
-    return this;
-  }
-
   public Variants with(MarkRules rules) {
     markRules = rules;
     return this;
@@ -339,22 +322,6 @@ public final class Variants {
   public Variants withNames(NamesMaker maker) {
     names = maker;
     return this;
-  }
-
-  /**
-   * @deprecated the rules decide nothing
-   */
-  @Deprecated
-  public Variants withLoans(NameCacheRules rules) {
-    return this;
-  }
-
-  /**
-   * @deprecated the rules decide nothing
-   */
-  @Deprecated
-  public NameCacheRules loans() {
-    return NameCacheRules.PRODUCTION;
   }
 
   /** Lets the mounts answer changes of names themselves (P18). */

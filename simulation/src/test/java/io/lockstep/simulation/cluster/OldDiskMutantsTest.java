@@ -17,7 +17,7 @@ class OldDiskMutantsTest {
         "storage.server.replicas.ConfigKeeper", "renumbering.before(replica.set);", ""),
     KEEPS_POSITION_OF_HEAL("storage.server.ReplicaKeeper", "compared(set) != 0", "false"),
     KEEPS_DELETED_OBJECTS(
-        "storage.heal.Healer", "ListOwn(sweep, cursor, listsAll)", "ListOwn(sweep, cursor)"),
+        "storage.heal.Healer", "ListOwn(sweep, cursor, listsAll)", "ListOwn(sweep, cursor, false)"),
     NEEDS_NO_SOURCE(
         "metadata.catalogue.TrustTable", "!accepted rw none WAIT", "!accepted rw none HEAL"),
     OVERWRITES_UNKNOWN_COPY("metadata.catalogue.CopyJudge", "mayHaveForked ||", ""),

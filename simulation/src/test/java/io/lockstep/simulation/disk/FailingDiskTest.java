@@ -7,6 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.VirtualTime;
+import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.store.BufferPool;
 import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.Layers;
@@ -92,7 +93,7 @@ class FailingDiskTest {
   /** A repair that went on would leave holes where it had found equal bytes before. */
   @Test
   void repairUnderWayDoesNotGoOnBehindARenewal() throws Outcome {
-    object.beginRepair(5);
+    object.beginRepair(5, Regions.ALL);
     disk.failSyncs(1);
     sync();
     object.renew();

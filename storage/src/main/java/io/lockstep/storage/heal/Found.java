@@ -27,15 +27,4 @@ public record Found(
   public Found(long inode, long pendingVersion, @Nullable DirtyMark dirty) {
     this(inode, pendingVersion, dirty, false, Set.of(), 0, 0, 0);
   }
-
-  /** For an object of unknown size, which is repaired by itself. */
-  public Found(
-      long inode,
-      long pendingVersion,
-      @Nullable DirtyMark dirty,
-      boolean missing,
-      Set<Integer> missedBy,
-      long eldest) {
-    this(inode, pendingVersion, dirty, missing, missedBy, eldest, Long.MAX_VALUE, 0);
-  }
 }

@@ -17,11 +17,7 @@ public sealed interface HealEffect {
   record ListSource(long sweep, int member, long cursor, boolean all) implements HealEffect {}
 
   /** Lists a page of the local objects that are not settled, or of all: {@code onOwnListed}. */
-  record ListOwn(long sweep, long cursor, boolean all) implements HealEffect {
-    public ListOwn(long sweep, long cursor) {
-      this(sweep, cursor, false);
-    }
-  }
+  record ListOwn(long sweep, long cursor, boolean all) implements HealEffect {}
 
   /** Asks for the state of the object at the source: {@code onStat}. */
   record StatSource(long inode, long task, int member) implements HealEffect {}
@@ -43,16 +39,7 @@ public sealed interface HealEffect {
       @Nullable DirtyMark sourceDirty,
       boolean continues,
       boolean missedNothing)
-      implements HealEffect {
-    public Begin(
-        long inode,
-        long task,
-        SourceState source,
-        @Nullable DirtyMark sourceDirty,
-        boolean continues) {
-      this(inode, task, source, sourceDirty, continues, false);
-    }
-  }
+      implements HealEffect {}
 
   /**
    * Durably marks the local object as missing, or leaves it to settling (I14): {@code onDone},
@@ -93,10 +80,6 @@ public sealed interface HealEffect {
       implements HealEffect {
     /** 64 MiB. */
     public static final int BLOCKS_MAX = 16_384;
-
-    public Borrow(long inode, long task, int member, long firstBlock, int blocks) {
-      this(inode, task, member, firstBlock, blocks, false);
-    }
   }
 
   /** Copies the range from the source, except where the rules forbid it: {@code onDone}. */

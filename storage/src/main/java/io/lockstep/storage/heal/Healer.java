@@ -11,7 +11,6 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -174,16 +173,6 @@ public final class Healer {
 
   /** By member: the first answer to {@link #onHighest}. */
   private final Map<Integer, Long> highest = new HashMap<>();
-
-  /** A healer that gives up on no object. */
-  public Healer(List<Integer> sources, long compared) {
-    this(sources, compared, () -> false);
-  }
-
-  /** A healer that repairs each object by itself, and knows of no others. */
-  public Healer(List<Integer> sources, long compared, BooleanSupplier mayGiveUp) {
-    this(sources, compared, mayGiveUp, () -> 0, new HashSet<>());
-  }
 
   /**
    * @param sources ids of the RW members

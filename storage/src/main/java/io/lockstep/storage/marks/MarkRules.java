@@ -332,12 +332,6 @@ public class MarkRules {
     return !marks.pending().isEmpty();
   }
 
-  /** No longer asked: this decision is a row of the table of repair. */
-  @Deprecated
-  public boolean letsMountClearResidue() {
-    return false;
-  }
-
   /** I14: the state of a copy that cannot be healed. */
   protected Copy afterGivingUp() {
     return Copy.MISSING;

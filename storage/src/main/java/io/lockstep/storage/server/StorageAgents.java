@@ -37,10 +37,6 @@ public record StorageAgents(
     disks = List.copyOf(disks);
   }
 
-  public StorageAgents(Agent control, List<Agent> disks, Executor io, Runnable onClose) {
-    this(control, disks, io, null, onClose);
-  }
-
   /** Starts real threads. */
   public static StorageAgents threads(Clock clock, AgentThread.FailureHandler failures) {
     AgentThread control = new AgentThread("storage-control", clock, INBOX_MAX, failures).start();

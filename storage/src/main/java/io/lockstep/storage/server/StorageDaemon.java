@@ -160,23 +160,6 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   }
 
   /**
-   * Takes the data directory and scans what is on the disk. The message of an {@link Outcome} is
-   * written for the user who starts the daemon.
-   *
-   * @param peers finds masters and members
-   * @param onFatal called on the control agent when the daemon cannot go on, for example because
-   *     the master belongs to another cluster
-   */
-  public static StorageDaemon open(
-      StorageDaemonOptions options,
-      PeerDirectory peers,
-      StorageAgents agents,
-      Consumer<Outcome> onFatal)
-      throws Outcome {
-    return open(options, peers, agents, onFatal, Parts.PRODUCTION);
-  }
-
-  /**
    * The parts that the simulator and tests replace. Immutable.
    *
    * @param rows opens the store of marks
@@ -194,7 +177,14 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     }
   }
 
-  /** Opens a daemon with other parts than those of production. */
+  /**
+   * Takes the data directory and scans what is on the disk. The message of an {@link Outcome} is
+   * written for the user who starts the daemon.
+   *
+   * @param peers finds masters and members
+   * @param onFatal called on the control agent when the daemon cannot go on, for example because
+   *     the master belongs to another cluster
+   */
   public static StorageDaemon open(
       StorageDaemonOptions options,
       PeerDirectory peers,

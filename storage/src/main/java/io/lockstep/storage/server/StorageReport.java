@@ -23,12 +23,6 @@ public record StorageReport(
     long freeBytes,
     List<OfReplica> replicas,
     DiskInodes inodes) {
-  /** For a disk without a limit of inodes. */
-  public StorageReport(
-      boolean heard, long capacityBytes, long freeBytes, List<OfReplica> replicas) {
-    this(heard, capacityBytes, freeBytes, replicas, DiskInodes.getDefaultInstance());
-  }
-
   /**
    * A replica that is live, or could not be created. Immutable.
    *

@@ -57,10 +57,6 @@ public final class DiskSpace {
   @GuardedBy("lock")
   private boolean asked;
 
-  public DiskSpace(Path directory, long reserveBytes) throws IOException {
-    this(directory, reserveBytes, () -> 0, () -> 0);
-  }
-
   /** The files that inline objects will need count as taken (P35). */
   public DiskSpace(Path directory, long reserveBytes, InlineRows inline) throws IOException {
     this(directory, reserveBytes, inline::totalBytes, inline::count);

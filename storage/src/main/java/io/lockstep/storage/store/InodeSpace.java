@@ -30,12 +30,6 @@ public final class InodeSpace {
     int statvfs(String path, @Out Pointer fields);
   }
 
-  /** The same call with an array. */
-  @Deprecated
-  public interface LibC {
-    int statvfs(String path, long[] fields);
-  }
-
   private static final long RESERVE_MIN = 64;
   private static final long RESERVE_MAX = 4096;
 

@@ -44,16 +44,6 @@ public final class ObjectAudit {
     this.damaged = damaged;
   }
 
-  /** The CRC32Cs of {@link #hashesOnDisk}. */
-  public byte[] hashDisk(long offset, int blocks) throws Outcome {
-    return hashesOnDisk(offset, blocks).crcs();
-  }
-
-  /** The CRC32Cs of {@link #learnHashes}. */
-  public byte[] hashAndLearn(long offset, int blocks) throws Outcome {
-    return learnHashes(offset, blocks).crcs();
-  }
-
   /**
    * Compares whole blocks from {@code offset} on with their checksums. Returns the wrong ones. May
    * also find that the object {@link StoredObject#isDamaged is damaged}.

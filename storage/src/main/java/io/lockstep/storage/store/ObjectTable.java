@@ -1,6 +1,5 @@
 package io.lockstep.storage.store;
 
-import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
@@ -217,21 +216,6 @@ public final class ObjectTable {
   /** The objects in memory with changes that are not durable. */
   public List<StoredObject> unsynced() {
     return objects.values().stream().filter(StoredObject::isUnsynced).toList();
-  }
-
-  /**
-   * Keeps the unsynced writes of an object when the daemon stops. For a plain object, the kernel
-   * does that. No sync of the object may be under way.
-   *
-   * @deprecated A daemon that stops syncs all its objects.
-   */
-  @Deprecated
-  public void saveMap(StoredObject object) throws IOException {
-    BlockMap map = object.backing().map();
-    if (map != null && object.failure() == null && object.exists() && map.seal()) {
-      DurableFiles.sync(object.backing().path());
-      layers.commit(map);
-    }
   }
 
   /** Whether a copy in memory has failed a write or sync, and is not repaired yet (I14). */

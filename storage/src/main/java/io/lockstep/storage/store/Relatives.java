@@ -48,20 +48,6 @@ public final class Relatives {
     return 0;
   }
 
-  /**
-   * Which of the blocks [from, to) are shared with which lower inode. Bit 0 is block {@code from}.
-   */
-  public static Map<Long, BitSet> sharedBlocks(ReplicaDb db, ObjectKey key, long from, long to)
-      throws IOException {
-    Map<Long, BitSet> shared = new LinkedHashMap<>();
-    BlockMap map = BlockMap.load(db, key);
-    if (map != null) {
-      matchElders(db, key, map, from, layers(map, from, to))
-          .forEach((elder, blocks) -> shared.put(elder.inode(), blocks));
-    }
-    return shared;
-  }
-
   private static Map<ObjectKey, BitSet> matchElders(
       ReplicaDb db, ObjectKey key, BlockMap map, long from, long[] unmatched) throws IOException {
     Map<ObjectKey, BitSet> shared = new LinkedHashMap<>();
@@ -73,7 +59,8 @@ public final class Relatives {
   }
 
   /**
-   * The same. Blocks that no lower inode has are also looked for in other replicas.
+   * Which of the blocks [from, to) are shared with which lower inode. Bit 0 is block {@code from}.
+   * Blocks that no lower inode has are also looked for in other replicas.
    *
    * @param wanted chooses among the objects of other replicas
    */

@@ -90,16 +90,6 @@ public final class RepairState {
     notes = notes.withoutResidue();
   }
 
-  @Deprecated
-  public void noteCopiedDirty() {
-    notes = notes.withCopiedDirty(true);
-  }
-
-  @Deprecated
-  public boolean hasCopiedDirty() {
-    return notes.copiedDirty();
-  }
-
   // ---- position
 
   /**
@@ -189,12 +179,6 @@ public final class RepairState {
   public void noteCleared(Token token, long cycle) {
     notes = notes.withCleared(new DirtyMark(token, cycle, 0));
     endSettling();
-  }
-
-  /** Returns a source's dirty mark, or null if it was cleared meanwhile. */
-  @Deprecated
-  public @Nullable DirtyMark uncleared(@Nullable DirtyMark ofSource) {
-    return notes.uncleared(ofSource);
   }
 
   // ---- what clients changed

@@ -225,18 +225,8 @@ public final class StoredObject {
     sums.distrust(scope);
   }
 
-  /** The same for a heal of all bytes. */
-  public void beginRepair(long task) {
-    beginRepair(task, Regions.ALL);
-  }
-
   public void beginRepair(long task, Regions scope) {
     beginRepair(new Repair(Repair.Kind.HEAL, task, 0, Token.NONE), scope);
-  }
-
-  @Deprecated
-  public void continueRepair(long task) {
-    beginRepair(task, Regions.NONE);
   }
 
   public CopyState.Bytes bytesState() {
@@ -489,18 +479,6 @@ public final class StoredObject {
    */
   public void rewriteSome() throws Outcome {
     repair.onRewritten(rewriting().step(marks.regions().unsettled(), repair.rewritten()));
-  }
-
-  /**
-   * Writes all bytes of the head again.
-   *
-   * @deprecated holds up the disk agent; use {@link #rewriteSome}
-   */
-  @Deprecated
-  public void rewrite() throws Outcome {
-    for (long at = 0; at < Long.MAX_VALUE; ) {
-      at = rewriting().step(Regions.ALL, at);
-    }
   }
 
   private Rewriting rewriting() {

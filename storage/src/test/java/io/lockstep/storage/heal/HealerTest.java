@@ -39,10 +39,15 @@ class HealerTest {
     return new Found(inode, version, null);
   }
 
+  /** Repairs each object by itself, and gives up on none. */
+  private static Healer healer(List<Integer> sources, long compared) {
+    return new Healer(sources, compared, () -> false, () -> 0, new HashSet<>());
+  }
+
   @Test
   void dirtyMarkOfASourceStandsHereTooUntilItIsCleared() {
     DirtyMark theirs = new DirtyMark(TOKEN, 7, 0);
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     List<HealEffect> lists = healer.onStart();
     listed(
         healer,
@@ -71,11 +76,13 @@ class HealerTest {
 
   @Test
   void traceOfOneObjectFromListingToReport() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     List<HealEffect> lists = healer.onStart();
     assertThat(lists)
         .containsExactly(
-            new ListSource(1, 1, 0, false), new ListSource(1, 2, 0, false), new ListOwn(1, 0));
+            new ListSource(1, 1, 0, false),
+            new ListSource(1, 2, 0, false),
+            new ListOwn(1, 0, false));
     List<HealEffect> effects =
         listed(
             healer,
@@ -87,7 +94,7 @@ class HealerTest {
     long size = 3 * Limits.BLOCK_BYTES + 100;
     effects = healer.onStat(1, ErrorCode.OK, found(true, false, size, TOKEN));
     assertThat(effects)
-        .containsExactly(new Begin(10, 1, found(true, false, size, TOKEN), null, false));
+        .containsExactly(new Begin(10, 1, found(true, false, size, TOKEN), null, false, false));
     effects = healer.onDone(1, ErrorCode.OK);
     assertThat(effects).containsExactly(new Compare(10, 1, 1, 0, ObjectRepair.COMPARE_BLOCKS));
     byte[] source = {0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 3, 0, 0, 0, 4};
@@ -115,7 +122,7 @@ class HealerTest {
 
   @Test
   void nothingIsReportedWhileAMarkStands() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     List<HealEffect> effects =
         listed(healer, healer.onStart(), List.of(pending(10, 5)), List.of(), List.of());
     effects = finishAll(healer, effects);
@@ -132,7 +139,7 @@ class HealerTest {
 
   @Test
   void dirtyMarksOfOthersAreHealedInTheFirstSweepOnly() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     List<HealEffect> effects =
         listed(healer, healer.onStart(), List.of(new Found(11, 0, null)), List.of(), List.of());
     assertThat(effects).containsExactly(new StatSource(11, 1, inOrder(11)));
@@ -143,7 +150,7 @@ class HealerTest {
 
   @Test
   void failedSourceIsReplacedByTheOtherFromTheStart() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     List<HealEffect> effects =
         listed(healer, healer.onStart(), List.of(pending(10, 5)), List.of(), List.of());
     assertThat(effects).containsExactly(new StatSource(10, 1, 1));
@@ -183,7 +190,7 @@ class HealerTest {
   /** An old copy may have objects above all those of its sources (P30). */
   @Test
   void firstSweepEndsAtTheHighestInodeOfAllReplicas() {
-    Healer healer = new Healer(List.of(1, 2), 0);
+    Healer healer = healer(List.of(1, 2), 0);
     List<HealEffect> lists = healer.onStart();
     healer.onHighest(1, 10);
     healer.onHighest(2, 10);
@@ -196,7 +203,7 @@ class HealerTest {
 
   @Test
   void firstSweepHasNoEndIfASourceTellsNone() {
-    Healer healer = new Healer(List.of(1, 2), 0);
+    Healer healer = healer(List.of(1, 2), 0);
     List<HealEffect> lists = healer.onStart();
     healer.onHighest(1, 10);
     healer.onHighest(3, 10);
@@ -207,7 +214,7 @@ class HealerTest {
 
   @Test
   void pendingMarkAboveTheHighestInodeIsHealedByTheNextSweep() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     List<HealEffect> effects = healer.onStart();
     List.of(1, 2, 3).forEach(member -> healer.onHighest(member, 10));
     for (int sweep = 0; sweep < 2; sweep++) {
@@ -219,7 +226,7 @@ class HealerTest {
 
   @Test
   void memberThatDoesNotListStopsTheSweep() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     List<HealEffect> lists = healer.onStart();
     long sweep = ((ListSource) lists.get(0)).sweep();
     healer.onListed(sweep, 1, ErrorCode.OK, List.of(), true);
@@ -233,7 +240,7 @@ class HealerTest {
 
   @Test
   void pageThatLeadsNowhereIsAFailure() {
-    Healer healer = new Healer(List.of(1), Healer.ALL);
+    Healer healer = healer(List.of(1), Healer.ALL);
     long sweep = ((ListSource) healer.onStart().get(0)).sweep();
     healer.onListed(sweep, 1, ErrorCode.OK, List.of(), false);
     assertThat(healer.onOwnListed(sweep, ErrorCode.OK, List.of(), true))
@@ -243,7 +250,7 @@ class HealerTest {
 
   @Test
   void renewedMarkIsHealedAgain() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     listed(healer, healer.onStart(), List.of(pending(10, 5)), List.of(), List.of());
     healer.onStat(1, ErrorCode.OK, found(false, false, 0, TOKEN));
     List<HealEffect> effects = healer.onDone(1, ErrorCode.OK);
@@ -258,7 +265,7 @@ class HealerTest {
 
   @Test
   void deadObjectIsDeletedHere() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     listed(healer, healer.onStart(), List.of(pending(10, 5)), List.of(), List.of());
     List<HealEffect> effects = healer.onStat(1, ErrorCode.OK, found(false, true, 0, TOKEN));
     assertThat(effects).containsExactly(new DeleteLocal(10, 1, TOKEN));
@@ -270,7 +277,7 @@ class HealerTest {
   /** A source that has forgotten the deleted object may still have a mark that was set late. */
   @Test
   void objectThatIsDeadHereIsMissedByNobody() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL);
+    Healer healer = healer(List.of(1, 2), Healer.ALL);
     listed(healer, healer.onStart(), List.of(pending(10, 5)), List.of(), List.of());
     healer.onStat(1, ErrorCode.OK, found(false, false, 0, TOKEN));
     List<HealEffect> effects = healer.onDone(1, ErrorCode.OBJECT_DELETED);
@@ -280,7 +287,7 @@ class HealerTest {
 
   @Test
   void atMostFourObjectsAreRepairedAtOnceInOrderOfPages() {
-    Healer healer = new Healer(List.of(1), Healer.ALL);
+    Healer healer = healer(List.of(1), Healer.ALL);
     List<HealEffect> lists = healer.onStart();
     long sweep = ((ListSource) lists.get(0)).sweep();
     List<Found> page = LongStream.rangeClosed(1, 6).mapToObj(i -> pending(i, 1)).toList();
@@ -291,12 +298,12 @@ class HealerTest {
     assertThat(effects).hasSize(Healer.PARALLEL_MAX);
     effects = finishAll(healer, effects);
     assertThat(effects)
-        .containsExactly(new ListSource(sweep + 1, 1, 6, false), new ListOwn(sweep + 1, 6));
+        .containsExactly(new ListSource(sweep + 1, 1, 6, false), new ListOwn(sweep + 1, 6, false));
   }
 
   @Test
   void replicaThatWasNeverWholeComparesEverything() {
-    Healer healer = new Healer(List.of(1), 0);
+    Healer healer = healer(List.of(1), 0);
     List<HealEffect> lists = healer.onStart();
     assertThat(lists).first().isEqualTo(new ListSource(1, 1, 0, true));
     healer.onListed(1, 1, ErrorCode.OK, List.of(new Found(4, 0, null)), true);
@@ -304,12 +311,12 @@ class HealerTest {
     effects = finishAll(healer, effects);
     assertThat(effects)
         .containsExactly(
-            new Compared(Healer.ALL), new ListSource(2, 1, 0, false), new ListOwn(2, 0));
+            new Compared(Healer.ALL), new ListSource(2, 1, 0, false), new ListOwn(2, 0, false));
   }
 
   @Test
   void comparisonGoesOnWhereItWasInterrupted() {
-    Healer healer = new Healer(List.of(1), 0);
+    Healer healer = healer(List.of(1), 0);
     healer.onStart();
     healer.onListed(1, 1, ErrorCode.OK, List.of(new Found(4, 0, null)), false);
     List<HealEffect> effects = healer.onOwnListed(1, ErrorCode.OK, List.of(), true);
@@ -317,8 +324,9 @@ class HealerTest {
     assertThat(effects)
         .containsExactly(new Compared(4), new ListSource(2, 1, 4, true), new ListOwn(2, 4, true));
     // The next epoch, or the next run: up to there, only what is marked.
-    Healer next = new Healer(List.of(1), 4);
-    assertThat(next.onStart()).containsExactly(new ListSource(1, 1, 0, false), new ListOwn(1, 0));
+    Healer next = healer(List.of(1), 4);
+    assertThat(next.onStart())
+        .containsExactly(new ListSource(1, 1, 0, false), new ListOwn(1, 0, false));
     next.onListed(1, 1, ErrorCode.OK, List.of(pending(2, 1), pending(9, 1)), true);
     effects = next.onOwnListed(1, ErrorCode.OK, List.of(), true);
     assertThat(effects).containsExactly(new StatSource(2, 1, 1));
@@ -328,7 +336,7 @@ class HealerTest {
 
   @Test
   void objectThatCouldNotBeComparedIsComparedByTheNextHeal() {
-    Healer healer = new Healer(List.of(1), 0);
+    Healer healer = healer(List.of(1), 0);
     healer.onStart();
     healer.onListed(1, 1, ErrorCode.OK, List.of(new Found(4, 0, null)), false);
     healer.onOwnListed(1, ErrorCode.OK, List.of(), true);
@@ -338,7 +346,7 @@ class HealerTest {
 
   @Test
   void objectThatFailsIsRepeatedAloneAndAsAWhole() {
-    Healer healer = new Healer(List.of(1), 0);
+    Healer healer = healer(List.of(1), 0);
     healer.onStart();
     healer.onListed(
         1, 1, ErrorCode.OK, List.of(new Found(4, 0, null), new Found(5, 0, null)), true);
@@ -358,7 +366,7 @@ class HealerTest {
 
   @Test
   void sweepInWhichEverythingFailsEndsEarly() {
-    Healer healer = new Healer(List.of(1), Healer.ALL);
+    Healer healer = healer(List.of(1), Healer.ALL);
     healer.onStart();
     healer.onListed(
         1,

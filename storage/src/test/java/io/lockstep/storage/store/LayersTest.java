@@ -464,7 +464,7 @@ class LayersTest {
     Files.write(frozen().get(0), new byte[0]);
     assertThat(file.seek(0, false)).isZero();
     assertThatThrownBy(() -> file.read(0, MIB)).hasMessageContaining("ends before");
-    assertThatThrownBy(() -> file.audit().hashDisk(0, 1)).hasMessageContaining("ends before");
+    assertThatThrownBy(() -> file.audit().hashesOnDisk(0, 1)).hasMessageContaining("ends before");
   }
 
   /** E-B4. The header is all that memory keeps of a stored map. */
@@ -492,12 +492,16 @@ class LayersTest {
   }
 
   @Test
-  @SuppressWarnings("deprecation")
   void rewriteLeavesSharedBlocksShared() throws Exception {
     copy();
     write(MIB, 1, 100);
     sync(file);
-    file.rewrite();
+    ObjectMarks whole = file.marks();
+    // The marks of a lost copy speak of all its bytes.
+    file.setMarks(
+        new ObjectMarks(Token.NONE, null, new TreeMap<>(), 0, false, Copy.LOST, true, MIB + 100));
+    file.rewriteSome();
+    file.setMarks(whole);
     assertThat(file.isUnsynced()).isTrue();
     assertThat(used(file.backing().path())).isEqualTo(BLOCK);
     assertFilled(file, 0, 1, MIB + 100);

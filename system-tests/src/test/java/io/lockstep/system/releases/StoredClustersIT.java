@@ -326,6 +326,7 @@ class StoredClustersIT extends ClusterCase {
       Restore restore = Restore.open(in);
       restore.run(
           cluster.directory().data(TestCluster.MASTER),
+          "",
           false,
           restore.taken().plusSeconds(HOUR_S),
           bytes -> {});

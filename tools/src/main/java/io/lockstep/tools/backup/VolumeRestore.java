@@ -45,12 +45,9 @@ public final class VolumeRestore {
     this.messages = messages;
   }
 
-  public void run(Repository repository, StoredBackup backup, int replicas)
-      throws UserError, IOException, Outcome {
-    run(repository, backup, replicas, VolumeOptions.getDefaultInstance());
-  }
-
-  /** The same, with options for the new volume. */
+  /**
+   * @param chosen the options of the new volume
+   */
   public void run(Repository repository, StoredBackup backup, int replicas, VolumeOptions chosen)
       throws UserError, IOException, Outcome {
     cluster.connection().requireLevel(FeatureLevel.SECOND, "a restore into a volume");

@@ -31,14 +31,10 @@ public final class MarkListing {
     this.config = config;
   }
 
-  /** The marked objects of all members that answer, ordered by inode, then member. */
-  public List<MarkedObject> list() throws Outcome {
-    List<MarkedObject> all = new ArrayList<>();
-    listInParts(all::addAll);
-    return all.stream().sorted(ORDER).toList();
-  }
-
-  /** The same in bounded memory. The segments of a large file are beside it only within a part. */
+  /**
+   * Lists the marked objects of all members that answer, in bounded memory. Each part is ordered by
+   * inode, then member. The segments of a large file are beside it only within a part.
+   */
   public void listInParts(Consumer<List<MarkedObject>> onPart) throws Outcome {
     MarkMerge<MemberView> merge = new MarkMerge<>(failure -> unasked.add(failure.getMessage()));
     for (MemberMessage member : config.getMembersList()) {

@@ -25,18 +25,6 @@ public record SetVerdict(
     List<String> skipped,
     List<WrongSize> wrongSizes) {
 
-  /** A verdict without wrong sizes. */
-  public SetVerdict(
-      long set,
-      List<String> members,
-      long files,
-      long bytes,
-      Verdict verdict,
-      List<Difference> differences,
-      List<String> skipped) {
-    this(set, members, files, bytes, verdict, differences, skipped, List.of());
-  }
-
   /** The result in one word. */
   public enum Verdict {
     /** All members have the same content, and it matches the namespace. */

@@ -42,22 +42,7 @@ public final class CsiCommand implements Callable<Integer> {
       @Nullable Path nodeTokenFile,
       Path endpoint,
       boolean controller,
-      @Nullable Node node) {
-    /**
-     * Settings with which the controller writes no token for nodes.
-     *
-     * @deprecated use the constructor that also takes {@code nodeTokenFile}
-     */
-    @Deprecated
-    public Settings(
-        ClusterOptions cluster,
-        @Nullable Path tokenFile,
-        Path endpoint,
-        boolean controller,
-        @Nullable Node node) {
-      this(cluster, tokenFile, null, endpoint, controller, node);
-    }
-  }
+      @Nullable Node node) {}
 
   /** The options of the node's service. */
   public record Node(

@@ -43,36 +43,6 @@ public record MasterSettings(
     name = name.isEmpty() ? String.valueOf(data.getFileName()) : name;
   }
 
-  /** With the usual cache. */
-  public MasterSettings(
-      Path data,
-      String host,
-      String address,
-      int port,
-      List<String> join,
-      int mastersMax,
-      String name,
-      int logEntries,
-      Path secretFile,
-      HostPort metrics,
-      Path readyFile,
-      Path logFile) {
-    this(
-        data,
-        host,
-        address,
-        port,
-        join,
-        mastersMax,
-        name,
-        logEntries,
-        secretFile,
-        metrics,
-        readyFile,
-        logFile,
-        (long) DatabaseCache.MASTER_MIB << 20);
-  }
-
   public static MasterSettings from(Entries entries) throws UserError {
     MasterSettings settings =
         new MasterSettings(

@@ -24,10 +24,6 @@ public record MountSource(
     directory = List.copyOf(directory);
   }
 
-  public MountSource(String text, List<String> masters, String volume, List<String> directory) {
-    this(text, masters, volume, directory, "");
-  }
-
   /** Does not check the name of the volume. */
   public static MountSource parse(String text) throws UserError {
     // Only the volume cannot have a colon, and no host has a slash or an @.

@@ -58,12 +58,7 @@ public final class Machine {
     this.progress = progress;
   }
 
-  /** Makes this the first machine of a new cluster, and starts it. */
-  public void init(MachineFile self) throws IOException, UserError, Outcome {
-    init(self, List.of());
-  }
-
-  /** The same, with the data on these disks. */
+  /** Makes this the first machine of a new cluster, with the data on these disks, and starts it. */
   public void init(MachineFile self, List<Path> disks) throws IOException, UserError, Outcome {
     refuseIfMember();
     if (MasterDirectory.clusterOf(known.own()) != 0) {
@@ -79,18 +74,13 @@ public final class Machine {
   }
 
   /**
-   * Makes this machine part of the cluster of the token, and starts it. With the token of a client,
-   * the machine may only mount volumes, and nothing runs here before it does.
+   * Makes this machine part of the cluster of the token, with the data on these disks, and starts
+   * it. With the token of a client, the machine may only mount volumes, and nothing runs here
+   * before it does.
    *
    * @param masters how many masters the cluster should have; this machine gets one if there are
    *     fewer
    */
-  public void join(JoinToken token, MachineFile self, int masters)
-      throws IOException, UserError, Outcome {
-    join(token, self, masters, List.of());
-  }
-
-  /** The same, with the data on these disks. */
   public void join(JoinToken token, MachineFile self, int masters, List<Path> disks)
       throws IOException, UserError, Outcome {
     join(token, self, masters, disks, /* stores= */ true);
@@ -583,15 +573,5 @@ public final class Machine {
     try (AdminConnection connection = known.connect()) {
       return KnownMasters.listed(connection).stream().map(MasterRow::getMaster).toList();
     }
-  }
-
-  /**
-   * Moves what this machine holds to the others, then removes it from the cluster.
-   *
-   * @param fewerReplicas whether its volumes may go on with one replica less, if no other machine
-   *     can take its place
-   */
-  public void leave(boolean fewerReplicas) throws IOException, UserError, Outcome {
-    new Leaving(cluster, progress).leave(fewerReplicas, progress::accept);
   }
 }

@@ -38,11 +38,6 @@ public final class MountActivity implements RequestHandler {
 
   private final BiPredicate<Long, Long> isInVolume;
 
-  /** Believes all reports. */
-  public MountActivity(Clock clock) {
-    this(clock, (session, inode) -> true);
-  }
-
   /**
    * @param isInVolume gets a session and an inode; whether that is in the session's volume
    */

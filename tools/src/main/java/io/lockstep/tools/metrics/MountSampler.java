@@ -25,11 +25,6 @@ public record MountSampler(
     Agent agent,
     Supplier<Optional<Waiting>> waiting)
     implements Sampler {
-  /** For a mount that does not tell what it waits for. */
-  public MountSampler(String volume, Vfs vfs, ReplicationClient files, Agent agent) {
-    this(volume, vfs, files, agent, Optional::empty);
-  }
-
   @Override
   public CompletableFuture<Sample> sample() {
     return CompletableFuture.supplyAsync(this::take, agent::deliver);

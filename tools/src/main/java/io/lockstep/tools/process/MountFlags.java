@@ -86,15 +86,6 @@ public record MountFlags(
           "owner", List.of("nosuid", "nodev"),
           "group", List.of("nosuid", "nodev"));
 
-  public MountFlags(
-      MountOptions mount,
-      ReplicationOptions client,
-      HostPort metrics,
-      boolean handover,
-      boolean namesBehind) {
-    this(mount, client, metrics, handover, namesBehind, OptionalLong.empty());
-  }
-
   /** A snapshot is read-only whatever the options say, because mount(8) passes rw by default. */
   static MountFlags of(MountSettings settings) throws UserError {
     MountFlags flags = parse(settings.directory(), settings.options());
@@ -202,11 +193,6 @@ public record MountFlags(
   }
 
   /** Checks that the directory can be mounted on, before anything is started. */
-  public void prepare() throws UserError {
-    prepare(LOG::warn);
-  }
-
-  /** The same for a command that shows the warnings to its user. */
   public void prepare(Consumer<String> warn) throws UserError {
     try {
       Mount.prepare(mount);

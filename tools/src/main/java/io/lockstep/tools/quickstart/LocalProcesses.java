@@ -42,10 +42,6 @@ public final class LocalProcesses {
    */
   public record Row(
       String role, Long pid, String address, ProcessState state, String next, String why) {
-    public Row(String role, Long pid, String address, ProcessState state, String next) {
-      this(role, pid, address, state, next, null);
-    }
-
     public boolean isWell() {
       return state == ProcessState.RUNNING;
     }

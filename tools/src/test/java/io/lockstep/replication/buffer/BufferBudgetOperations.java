@@ -23,7 +23,7 @@ public class BufferBudgetOperations {
   @Operation
   public boolean take(@Param(name = "bytes") int bytes) {
     try {
-      budget.take(bytes, 0);
+      budget.take(0, bytes, 0);
       return true;
     } catch (Outcome e) {
       return false;
@@ -32,7 +32,7 @@ public class BufferBudgetOperations {
 
   @Operation
   public void give() {
-    budget.give(1);
+    budget.give(0, 1);
   }
 
   @Operation

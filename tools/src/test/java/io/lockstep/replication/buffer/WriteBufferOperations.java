@@ -10,7 +10,7 @@ import org.jetbrains.lincheck.datastructures.Param;
  */
 @Param(name = "size", gen = LongGen.class, conf = "1:3")
 public class WriteBufferOperations {
-  private final WriteBuffer buffer = new WriteBuffer(1);
+  private final WriteBuffer buffer = new WriteBuffer(1, ctimeNs -> false);
 
   @Operation
   public void reshaped(@Param(name = "size") long size) {

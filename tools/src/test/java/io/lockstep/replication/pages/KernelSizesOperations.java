@@ -1,6 +1,7 @@
 package io.lockstep.replication.pages;
 
 import io.lockstep.core.Clock;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jetbrains.lincheck.datastructures.Operation;
 
@@ -21,7 +22,8 @@ public class KernelSizesOperations {
             public long wallTimeNs() {
               return 0;
             }
-          });
+          },
+          Set::of);
 
   public KernelSizesOperations() {
     // A size that is news would always be ignored.

@@ -8,6 +8,7 @@ import io.lockstep.fs.vfs.SlowOperations;
 import io.lockstep.replication.session.Awaited;
 import io.lockstep.storage.server.StorageReport;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.DiskInodes;
 import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.MasterRow;
 import io.lockstep.wire.message.ReplicaRow;
@@ -23,7 +24,11 @@ class HealthTest {
         ReplicaRow.newBuilder().setHealing(healing).setHealDone(3).setHealTotal(8).build();
     return StorageSampler.health(
         new StorageReport(
-            heard, 0, 0, List.of(new StorageReport.OfReplica(row, inStep, Map.of()))));
+            heard,
+            0,
+            0,
+            List.of(new StorageReport.OfReplica(row, inStep, Map.of())),
+            DiskInodes.getDefaultInstance()));
   }
 
   @Test

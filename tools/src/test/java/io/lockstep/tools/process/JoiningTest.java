@@ -92,7 +92,8 @@ class JoiningTest {
             directory.resolve("secret"),
             null,
             null,
-            null);
+            null,
+            /* dbCacheBytes= */ 32L << 20);
     Joining joining = Joining.of(settings, InstallRules.PRODUCTION);
     MasterDirectory.open(settings.data(), joining.options().cluster(), joining.options().master())
         .close();

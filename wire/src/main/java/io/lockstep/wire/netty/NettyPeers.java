@@ -120,11 +120,6 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
     all().forEach(peer -> peer.loop().execute(peer::reconnect));
   }
 
-  /** Closes the connections to this address. Their calls end with DISCONNECTED. */
-  public void disconnect(String address) {
-    at(address).forEach(peer -> peer.loop().execute(peer::disconnect));
-  }
-
   private Stream<NettyPeer> at(String address) {
     return all().stream().filter(peer -> peer.address().equals(address));
   }
