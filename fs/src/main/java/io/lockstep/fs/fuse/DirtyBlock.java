@@ -8,57 +8,72 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Dirties the block of a {@link SyncDevice}, and knows whether it is dirty (P57).
+ * Keeps a block of a {@link SyncDevice} dirty, and knows whether one is (P57).
  *
- * <p>The kernel may lock the block until its WRITE is answered: for a second sync if it is dirty,
- * and at any time to move it in memory. So the thread that answers neither writes the block, nor
- * waits without a deadline for a thread that does.
+ * <p>The kernel may lock a block until its WRITE is answered, for example to move it in memory. A
+ * thread that waited for that lock could not be killed, and would keep its process from ending. So
+ * the blocks form a ring, and each write takes the next one, which the kernel has long written.
+ *
+ * <p>A program that reads the device locks blocks, too. So the thread that answers writes none.
  *
  * <pre>
- *   notes   number of the last WRITE 8 | that number plus one, once the block is dirty again 8
+ *   notes   how many blocks were taken 8
  * </pre>
  *
- * <p>Any thread may call. One lock guards the notes, and another admits one writer at a time.
+ * <p>Any thread may call. A lock admits one writer at a time.
  */
 final class DirtyBlock {
-  static final int NOTES_BYTES = 16;
+  static final int NOTES_BYTES = 8;
+
+  /** Two blocks are in use at a time, and one more for each handover since the last write-back. */
+  private static final int RING = 64;
+
+  /** So no two blocks lie in one folio, whose lock they would share. */
+  private static final long SPACING_BYTES = 2 << 20;
+
+  static final long DEVICE_BYTES = RING * SPACING_BYTES;
 
   private static final Logger LOG = LoggerFactory.getLogger(DirtyBlock.class);
-  private static final int WRITTEN = 0;
-  private static final int DIRTIED = 8;
   private static final Duration REDIRTY_WAIT = Duration.ofSeconds(1);
 
-  /** Writes the block in the kernel's cache. May wait until the last WRITE is answered. */
+  /** Writes a block in the kernel's cache. */
   interface Write {
-    void run() throws IOException;
+    void at(long offset) throws IOException;
   }
 
   private final ByteBuffer notes;
   private final Write write;
-  private final Object notesLock = new Object();
-  private final Object writeLock = new Object();
+  private final Object lock = new Object();
+
+  // The numbers of the last blocks that were taken, are dirty, and have had their WRITE.
+  private volatile long taken;
+  private volatile long dirtied;
+  private volatile long written;
+
   private volatile boolean closed;
 
   DirtyBlock(ByteBuffer notes, Write write) {
     this.notes = notes;
     this.write = write;
+    this.taken = notes.getLong(0);
   }
 
-  /** Afterwards the block is dirty, or {@link #onWrite} is still to come. */
+  private static long offsetOf(long number) {
+    return number % RING * SPACING_BYTES;
+  }
+
+  /** Afterwards a block is dirty, or its {@link #onWrite} is still to come. */
   void dirty() {
-    synchronized (writeLock) {
-      long written;
-      synchronized (notesLock) {
-        if (isDirty() || closed) {
-          return;
-        }
-        written = notes.getLong(WRITTEN);
+    synchronized (lock) {
+      if (isDirty() || closed) {
+        return;
       }
+      long next = taken + 1;
+      notes.putLong(0, next);
+      taken = next;
       try {
-        write.run();
-        synchronized (notesLock) {
-          notes.putLong(DIRTIED, written + 1);
-        }
+        write.at(offsetOf(next));
+        dirtied = next;
       } catch (IOException e) {
         LOG.error("sync(2) does not wait for the last change: {}", e.getMessage());
       }
@@ -76,22 +91,21 @@ final class DirtyBlock {
     }
   }
 
-  /** The kernel has sent the WRITE with this number, so the block is clean. */
-  void onWrite(long number) {
-    synchronized (notesLock) {
-      notes.putLong(WRITTEN, number);
+  /** The kernel has sent the WRITE for this block, which is therefore clean. */
+  void onWrite(long offset) {
+    long last = taken;
+    if (offset == offsetOf(last)) {
+      written = last;
     }
   }
 
   boolean isDirty() {
-    synchronized (notesLock) {
-      return notes.getLong(DIRTIED) == notes.getLong(WRITTEN) + 1;
-    }
+    return dirtied > written;
   }
 
   /** Waits for a write that is under way, and allows no further one. */
   void close() {
-    synchronized (writeLock) {
+    synchronized (lock) {
       closed = true;
     }
   }

@@ -14,8 +14,8 @@ import java.nio.file.Path;
 import ru.serce.jnrfuse.ErrorCodes;
 
 /**
- * A descriptor of a loop device of one block. The kernel frees the device when it is neither open
- * nor mounted. Immutable.
+ * A descriptor of a loop device. The kernel frees the device when it is neither open nor mounted.
+ * Immutable.
  */
 record LoopDevice(int descriptor) {
   static final int BLOCK_BYTES = 4096;
@@ -39,7 +39,8 @@ record LoopDevice(int descriptor) {
   private static final int WAIT_BEFORE = 1;
   private static final int WRITE = 2;
 
-  private static final long BEHIND_THE_END = 1 << 20;
+  private static final long BEHIND_THE_END = 1L << 40;
+  private static final long TO_THE_END = 0;
 
   /** Opens the control device. Its descriptor becomes that of the device in {@link #attach}. */
   static LoopDevice unattached() throws IOException {
@@ -99,14 +100,14 @@ record LoopDevice(int descriptor) {
     return name;
   }
 
-  /** Makes the block dirty in the kernel's cache. Sends no request to the file. */
-  void dirty() throws IOException {
-    check(C.pwrite(descriptor, new byte[BLOCK_BYTES], BLOCK_BYTES, 0), "the block");
+  /** Makes a block dirty in the kernel's cache. Sends no request to the file. */
+  void dirty(long offset) throws IOException {
+    check(C.pwrite(descriptor, new byte[BLOCK_BYTES], BLOCK_BYTES, offset), "a block");
   }
 
-  /** Has the kernel write the block if it is dirty. Does not wait. */
+  /** Has the kernel write the dirty blocks. Does not wait. */
   void startWriteBack() {
-    C.sync_file_range(descriptor, 0, BLOCK_BYTES, WRITE);
+    C.sync_file_range(descriptor, 0, TO_THE_END, WRITE);
   }
 
   /** Takes the error of an earlier write, which the kernel keeps for the next syncfs(2). */

@@ -28,11 +28,11 @@ import ru.serce.jnrfuse.ErrorCodes;
  * server, but all write the dirty blocks of the mount's block device, and wait for them.
  *
  * <pre>
- *   a change --dirties--> the block of a {@link LoopDevice} --WRITE--> {@link SyncFile}, which
+ *   a change --dirties--> a block of a {@link LoopDevice} --WRITE--> {@link SyncFile}, which
  *                         answers when {@link SyncRounds} has synced the mount
  * </pre>
  *
- * <p>When a change is answered, the block is dirty, or the round for its WRITE has not begun.
+ * <p>When a change is answered, a block is dirty, or the round for its WRITE has not begun.
  *
  * <p>Nothing must wait for a killed process. An ending process releases its descriptors from the
  * highest to the lowest, and mounts that these hold afterwards. So the file's connection has a
@@ -203,7 +203,7 @@ public final class SyncDevice implements AutoCloseable {
   }
 
   private boolean trySync() {
-    block.onWrite(request.unique());
+    block.onWrite(request.range().offset());
     Verdict verdict = rounds.run();
     hasFailed |= verdict == Verdict.FAILED;
     if (verdict != Verdict.DURABLE) {

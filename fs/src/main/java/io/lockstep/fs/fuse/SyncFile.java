@@ -7,8 +7,8 @@ import ru.serce.jnrfuse.ErrorCodes;
 
 /**
  * Answers for the file behind a {@link SyncDevice}. It is the root of a FUSE mount of its own, has
- * one block of zeros, and stores nothing. The layouts are those of {@link InitReply}, {@link
- * FuseReply} and {@link StatLayout}. Immutable.
+ * only zeros, and stores nothing. The layouts are those of {@link InitReply}, {@link FuseReply} and
+ * {@link StatLayout}. Immutable.
  */
 record SyncFile(FuseDevice kernel) {
   /** The room that one request needs. */
@@ -38,7 +38,7 @@ record SyncFile(FuseDevice kernel) {
               zeros(104)
                   .putLong(0, ATTRIBUTE_SECONDS)
                   .putLong(16, request.node())
-                  .putLong(24, LoopDevice.BLOCK_BYTES)
+                  .putLong(24, DirtyBlock.DEVICE_BYTES)
                   .putInt(76, REGULAR)
                   .putInt(80, /* links= */ 1);
           case KernelRequest.OPEN -> zeros(16).putInt(8, LinuxFlags.FOPEN_DIRECT_IO);
