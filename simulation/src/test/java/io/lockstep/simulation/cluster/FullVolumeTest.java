@@ -20,6 +20,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** On a full volume, write(2) fails, or its bytes are stored (P45). No program checks close(2). */
 class FullVolumeTest extends BehindCase {
   private static final String SETS = "io.lockstep.metadata.server.sets.";
+  private static final String WARNING = "io.lockstep.storage.store.FullWarning";
 
   @Test
   void everyKindOfWriteFailsOnceTheMasterKnows() {
@@ -71,10 +72,38 @@ class FullVolumeTest extends BehindCase {
     assertThat(isBuffered()).isTrue();
   }
 
+  @Test
+  void reservationLeavesTheLastRoomToBufferedWritesUntilAllMountsKnow() {
+    startWithALog();
+    long roomBytes = 2 * Limits.NEARLY_FULL_BYTES;
+    leave(StorageNode.RESERVE_BYTES + roomBytes);
+    pass(4);
+    assertThat(isBuffered()).isTrue();
+
+    run(
+        second,
+        () -> {
+          Files files = second.vfs().files();
+          long handle =
+              files.create(ROOT, directory, name("all"), 0644, OpenMode.READ_WRITE).handle();
+          files.allocate(handle, 0, roomBytes - (1 << 20), false, false, false);
+        });
+    assertThat(isBuffered()).isFalse();
+  }
+
   record Mutant(Patch patch, Patch.Question<Consumer<FullVolumeTest>> scene) {}
 
   static Stream<Mutant> mutants() {
     return Stream.of(
+        new Mutant(
+            Patch.of(WARNING, "return isRecent(roomyNs, nowNs);", "return false;"),
+            () -> FullVolumeTest::reservationLeavesTheLastRoomToBufferedWritesUntilAllMountsKnow),
+        new Mutant(
+            Patch.of(
+                WARNING,
+                "Math.min(availableBytes, Limits.NEARLY_FULL_BYTES - 1)",
+                "availableBytes"),
+            () -> FullVolumeTest::reservationLeavesTheLastRoomToBufferedWritesUntilAllMountsKnow),
         new Mutant(
             Patch.of(MountSession.class, "fullSets.onTold(terms.getNearlyFullSetsList());", ""),
             () -> FullVolumeTest::everyKindOfWriteFailsOnceTheMasterKnows),

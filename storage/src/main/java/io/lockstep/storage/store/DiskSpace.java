@@ -41,6 +41,7 @@ public final class DiskSpace {
   private final Probe probe;
   private final InodeSpace inodes;
   private final ComingRoom coming = new ComingRoom();
+  private final FullWarning warning = new FullWarning();
   private volatile long capacityBytes;
   private final long reserveBytes;
   private final ReentrantLock lock = new ReentrantLock();
@@ -215,7 +216,19 @@ public final class DiskSpace {
 
   /** Whether mounts should stop buffering writes for this disk (P45). */
   public boolean isNearlyFull(long nowNs) {
-    return availableBytes(nowNs) < Limits.NEARLY_FULL_BYTES;
+    return reportedBytes(nowNs) < Limits.NEARLY_FULL_BYTES;
+  }
+
+  /** The available space as the master shall know it. */
+  public long reportedBytes(long nowNs) {
+    return warning.reported(availableBytes(nowNs), nowNs);
+  }
+
+  /** Throws BUSY while a change that is not buffered has to leave this room to those that are. */
+  public void checkMountsAreWarned(long wantedBytes, long nowNs) throws Outcome {
+    if (warning.holdsBack(wantedBytes, availableBytes(nowNs), nowNs)) {
+      throw new Outcome(ErrorCode.BUSY, "the mounts have yet to hear that this disk is filling up");
+    }
   }
 
   /** Whether the disk may just have refused a write. */

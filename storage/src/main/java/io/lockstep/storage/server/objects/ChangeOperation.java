@@ -84,9 +84,13 @@ abstract class ChangeOperation extends RequestOperation {
   }
 
   /** False if the disk has no room for the change. */
-  boolean tryTakeSpace(DiskAgent agent, StoredObject target) {
+  boolean tryTakeSpace(DiskAgent agent, StoredObject target) throws Outcome {
     long needed = bytesNeeded(target);
-    return needed == 0 || agent.space().tryTake(needed, agent.nowNs());
+    if (needed == 0) {
+      return true;
+    }
+    agent.space().checkMountsAreWarned(bytesWanted(target), agent.nowNs());
+    return agent.space().tryTake(needed, agent.nowNs());
   }
 
   /** Refuses arguments that are invalid for any object. */

@@ -54,7 +54,7 @@ public final class Changes {
       }
 
       @Override
-      boolean tryTakeSpace(DiskAgent agent, StoredObject target) {
+      boolean tryTakeSpace(DiskAgent agent, StoredObject target) throws Outcome {
         boolean fits =
             request.getBuffered()
                 ? agent.space().tryTakeBuffered(length, agent.nowNs())

@@ -184,7 +184,7 @@ public final class Registration {
                     .addAllHistories(stamps.histories())
                     .addAllReplicas(rows.get())
                     .setCapacityBytes(context.space().capacityBytes())
-                    .setFreeBytes(context.space().availableBytes(context.nowNs()))
+                    .setFreeBytes(context.space().reportedBytes(context.nowNs()))
                     .setInodes(context.space().inodes().available())
                     .setUsedBytes(context.space().usedBytes()))
             .build(),
@@ -336,7 +336,7 @@ public final class Registration {
                     .setDaemon(Convert.message(context.data().daemon()))
                     .setIncarnation(context.data().incarnation())
                     .setCapacityBytes(context.space().capacityBytes())
-                    .setFreeBytes(context.space().availableBytes(context.nowNs()))
+                    .setFreeBytes(context.space().reportedBytes(context.nowNs()))
                     .setInodes(context.space().inodes().available())
                     .setUsedBytes(context.space().usedBytes())
                     .setDirectory(context.data().root().toString())
