@@ -60,7 +60,7 @@ public final class ClosedCopies {
         lastRescue
             .getAndSet(rescued)
             .thenCompose(_ -> rescuer.apply(copy))
-            .thenRun(() -> rescued.complete(null));
+            .whenComplete((_, _) -> rescued.complete(null));
     return rescued;
   }
 

@@ -20,7 +20,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +36,9 @@ import org.slf4j.LoggerFactory;
  * <p>The copy is a temporary file until it is durable, so a failure leaves no part of it. Where a
  * name is taken, or belongs to a directory that is not safe, NAME-2 is used, then NAME-3.
  *
- * <p>Immutable.
+ * <p>A copy that finds no room waits for it, and holds up no call meanwhile.
+ *
+ * <p>Guarded by its semaphore and its atomic field.
  */
 final class LostAndFound {
   private static final Logger LOG = LoggerFactory.getLogger(LostAndFound.class);
@@ -47,6 +51,15 @@ final class LostAndFound {
 
   /** Tries that have only waited for the cluster in vain do not count. */
   private static final int FAILURES_MAX = 16;
+
+  private static final long ROOM_PAUSE_NS = TimeUnit.SECONDS.toNanos(5);
+
+  /** So many closed files can be unsent at once. No more follow while the disks are full. */
+  private static final int WAITING_MAX = 256;
+
+  private final Semaphore places = new Semaphore(WAITING_MAX);
+  private final AtomicReference<CompletableFuture<Void>> lastWaiting =
+      new AtomicReference<>(CompletableFuture.completedFuture(null));
 
   private final MasterCalls master;
   private final Lookups lookups;
@@ -67,34 +80,67 @@ final class LostAndFound {
     this.openInodes = openInodes;
   }
 
-  /** The result is completed when the copy is stored, or the mount cannot write it. */
+  /** The result is completed when the copy is stored, or the mount cannot write it now. */
   CompletableFuture<Void> begin(Copy copy, long root) {
     CompletableFuture<Void> ended = new CompletableFuture<>();
+    start(
+        ended,
+        () -> {
+          if (!tryStore(copy, root)) {
+            queue(copy, root);
+          }
+        });
+    return ended;
+  }
+
+  /** Only the first in the queue tries again. */
+  private void queue(Copy copy, long root) {
+    long inode = copy.attributes().getInode();
+    if (!places.tryAcquire()) {
+      LOG.error("inode {} is lost, and too many copies wait for room in lost+found", inode);
+      return;
+    }
+    LOG.warn("a copy of inode {} waits for room in lost+found: delete some files", inode);
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    Runnable retry =
+        () -> {
+          while (!tryStore(copy, root)) {
+            master.threads().pause(ROOM_PAUSE_NS);
+          }
+          places.release();
+        };
+    CompletableFuture<?> _ = lastWaiting.getAndSet(ended).thenRun(() -> start(ended, retry));
+  }
+
+  private void start(CompletableFuture<Void> ended, Runnable work) {
     Runnable rescue =
         () -> {
           try {
-            storePatiently(copy, root);
+            work.run();
           } finally {
             ended.complete(null);
           }
         };
     master.threads().starter().accept("lost-and-found", rescue);
-    return ended;
   }
 
-  private void storePatiently(Copy copy, long root) {
+  /** False if the copy lacks room. Otherwise it is stored, or never will be. */
+  private boolean tryStore(Copy copy, long root) {
     long inode = copy.attributes().getInode();
     for (int failures = 0; ; ) {
       try {
         store(copy, root);
         LOG.warn("a copy of inode {} is in lost+found", inode);
-        return;
+        return true;
       } catch (Outcome e) {
         boolean away = isOutage(e.code());
         failures += away ? 0 : 1;
-        if (failures == FAILURES_MAX || e.code() == ErrorCode.NO_SPACE || openInodes.isClosed()) {
+        if (failures == FAILURES_MAX || openInodes.isClosed()) {
           LOG.error("inode {} is lost, and lost+found takes no copy: {}", inode, e.getMessage());
-          return;
+          return true;
+        }
+        if (e.code() == ErrorCode.NO_SPACE) {
+          return false;
         }
         if (away) {
           master.threads().pause(PAUSE_NS);

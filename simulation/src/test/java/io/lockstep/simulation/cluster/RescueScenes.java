@@ -163,6 +163,18 @@ final class RescueScenes extends ReturnStage {
     assertRescued("inbox/new/deeper/file", "deep");
   }
 
+  void disksAreFull() {
+    loseALock(() -> cluster.storages().forEach(node -> node.disk().leaveBytes(0)));
+    pass(70);
+    assertThat(has("lost+found/1000/inbox/file")).isFalse();
+    assertThat(succeeds(begin(away, () -> fsync(inbox)))).isFalse();
+
+    cluster.storages().forEach(node -> node.disk().leaveBytes(4L << 30));
+    pass(15);
+    assertRescued("inbox/file", "bytes");
+    assertRescued("inbox/new/deeper/file", "deep");
+  }
+
   void strangersHaveTakenTheDirectories() {
     loseALock(() -> {
       makeDirectory(other, STRANGER, root, "lost+found");

@@ -22,6 +22,7 @@ class RescueTest {
     PARENT(RescueScenes::parentIsRemoved),
     LOCK(RescueScenes::lockIsLost),
     QUOTAS(RescueScenes::quotasAreUsedUp),
+    FULL(RescueScenes::disksAreFull),
     STRANGERS(RescueScenes::strangersHaveTakenTheDirectories),
     NEXT_OUTAGE(RescueScenes::rescueMeetsTheNextOutage),
     NO_HEIR(RescueScenes::sessionLeavesNothing),
@@ -66,6 +67,7 @@ class RescueTest {
               "false"),
           Scene.QUOTAS.catches(
               "obeys the quota", "metadata.catalogue.MasterState", "create.getRescue() ||", ""),
+          Scene.FULL.catches("gives up on a full disk", LOST_AND_FOUND, "queue(copy, root);", ""),
           Scene.STRANGERS.catches(
               "uses any directory", LOST_AND_FOUND, "&& isSafe.test(found)", ""));
 
