@@ -331,12 +331,22 @@ class StoredClustersIT extends ClusterCase {
           restore.taken().plusSeconds(HOUR_S),
           bytes -> {});
     }
-    opensWhole();
+    Path demo = cluster.quickstart();
+    cluster.awaitRest();
+    if (Files.exists(demo.resolve("late/tail"))) {
+      // It was changed after the backup, which does not know the pieces that its snapshots keep.
+      script(demo, "cat lost+found/inode-* | cmp - late/tail && rm -r lost+found");
+    }
+    isWhole(demo);
   }
 
   private Path opensWhole() throws Exception {
     Path demo = cluster.quickstart();
     cluster.awaitRest();
+    return isWhole(demo);
+  }
+
+  private Path isWhole(Path demo) throws Exception {
     TestCluster.Said check = cluster.ask("volume", "check", VOLUME);
     assertThat(check.exitCode()).as(check.out() + check.err()).isZero();
     shows(demo, VOLUME);
