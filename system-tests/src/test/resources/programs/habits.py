@@ -256,6 +256,27 @@ def storing(a: Path, b: Path, mebibytes: str) -> None:
     assert one[-1] == ord("b")
 
 
+def outliving(a: Path, b: Path, _: str) -> None:
+    """A mount is killed while the kernel has stores of two files, and another mount changes one of them in the pause."""
+    for name in ("alone", "shared"):
+        (a / name).write_bytes(b"..")
+        subprocess.run(["sync", a / name], check=True)
+    other = os.open(b / "shared", os.O_WRONLY | os.O_SYNC)
+    alone, shared = mapped(a / "alone"), mapped(a / "shared")
+    alone[0] = shared[0] = ord("a")
+    meanwhile()
+    os.pwrite(other, b"b", 1)
+    alone.flush()
+    assert (b / "alone").read_bytes() == b"a."
+    try:
+        # On a busy machine, the store may have arrived before the kill.
+        shared.flush()
+        expected = b"ab"
+    except OSError:
+        expected = b".b"
+    assert (b / "shared").read_bytes() == expected
+
+
 def connect(path: Path) -> sqlite3.Connection:
     return sqlite3.connect(path, timeout=PATIENCE_SECONDS, isolation_level=None)
 

@@ -434,7 +434,8 @@ public class KernelRequest {
     return (opcode() == READ || opcode() == WRITE) && LinuxFlags.usesPages(bytes.getInt(BODY + 20));
   }
 
-  boolean isMappedWrite() {
+  /** Whether this writes back what programs have stored through a mapping. */
+  public boolean isMappedWrite() {
     return opcode() == WRITE && (bytes.getInt(BODY + 20) & WRITE_MAPPED) != 0;
   }
 

@@ -1,14 +1,17 @@
 package io.lockstep.fs.handover;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Token;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.losses.LossRecord;
 import io.lockstep.wire.message.KeptEntry;
 import io.lockstep.wire.message.KeptHandle;
 import io.lockstep.wire.message.KeptLocks;
 import io.lockstep.wire.message.LockHolder;
+import io.lockstep.wire.posix.WriterTokens;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -287,7 +290,41 @@ final class Handles {
     closed.refreshAll();
   }
 
+  /** A read has filled pages. */
+  void onFilled(long handle) {
+    KeptFile kept = files.get(handle);
+    if (kept != null) {
+      refreshBasis(kept);
+    }
+  }
+
+  /** The pages outlive each single handle. */
+  private void refreshBasis(KeptFile kept) {
+    if (kept.hasOldBasis()) {
+      handlesOf(kept.file.inode()).forEach(KeptFile::noteBasis);
+    }
+  }
+
+  /** The files whose pages programs may have stored into. */
+  List<Long> storable() {
+    return byInode.keySet().stream().filter(inode -> !basisOf(inode).equals(Token.NONE)).toList();
+  }
+
+  private Token basisOf(long inode) {
+    return handlesOf(inode).stream()
+        .map(KeptFile::notedBasis)
+        .reduce(Token.NONE, WriterTokens::newer);
+  }
+
+  /** See {@link FileContent#inheritStores}. A write-back through this handle is waiting. */
+  Runnable inheritStores(long handle) {
+    KeptFile kept = files.get(handle);
+    Token basis = kept == null ? Token.NONE : basisOf(kept.file.inode());
+    return basis.equals(Token.NONE) ? () -> {} : kept.file.content().inheritStores(basis);
+  }
+
   private void refresh(KeptFile kept) {
+    refreshBasis(kept);
     long losses = kept.file.content().losses();
     if (!kept.covers(losses)) {
       // First, because the notes of this handle may be the only ones that know of those writes.

@@ -72,6 +72,7 @@ public final class Handover implements AutoCloseable {
   private Requests requests;
   private Watch watch;
   private CompletableFuture<Void> locksReported;
+  private List<Runnable> whenMounted;
   private KeeperWatch keepers;
 
   private Handover(
@@ -206,6 +207,11 @@ public final class Handover implements AutoCloseable {
     vfs.locks().onLost(handles::refreshFile);
     locksReported = locks.inherit(handles.inheritLocks(cutOff), handles::onLocksChanged);
     onSessionOpened(master.origin());
+    whenMounted =
+        left.slots().stream()
+            .filter(slot -> slot.request.isMappedWrite())
+            .map(slot -> handles.inheritStores(slot.request.handle()))
+            .toList();
     requests = new Requests(memory, log, handles, left, master);
     watch = new Watch(memory.successor(), requests, handles, shortcuts, unsent, finish);
   }
@@ -258,7 +264,7 @@ public final class Handover implements AutoCloseable {
         throw e;
       }
     }
-    watch.start();
+    watch.start(mount);
     return mount;
   }
 
@@ -276,6 +282,7 @@ public final class Handover implements AutoCloseable {
             inherited.syncDevice);
     Mount mount = Mount.resume(options, vfs, requests, connection);
     parent.onServing();
+    whenMounted.forEach(Runnable::run);
     for (long inode : left.undropped()) {
       LOG.warn("the kernel still keeps pages of inode {} that others may write now", inode);
       mount.drop(inode, WaitingRequests.NONE, () -> {});

@@ -1,11 +1,15 @@
 package io.lockstep.fs.handover;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.Token;
 import io.lockstep.fs.vfs.OpenFile;
+import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.writes.Descriptor;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.KeptEntry;
 import io.lockstep.wire.message.KeptHandle;
 import io.lockstep.wire.message.LockHolder;
+import io.lockstep.wire.message.TokenMessage;
 
 /**
  * Notes what the descriptor of one open file would have to report after a crash: writes that are
@@ -79,6 +83,26 @@ final class KeptFile {
         } else if (file.descriptor().owesLossAtFsync(count)) {
           note(noted.toBuilder().setLostAtFsync(true).build());
         }
+      }
+    }
+  }
+
+  /** See {@link FileContent#storableBasis}. */
+  Token notedBasis() {
+    synchronized (lock) {
+      return Convert.token(noted.getStorableBasis());
+    }
+  }
+
+  boolean hasOldBasis() {
+    return notedBasis().isOlderThan(file.content().storableBasis());
+  }
+
+  void noteBasis() {
+    synchronized (lock) {
+      if (!released && hasOldBasis()) {
+        TokenMessage basis = Convert.message(file.content().storableBasis());
+        note(noted.toBuilder().setStorableBasis(basis).build());
       }
     }
   }

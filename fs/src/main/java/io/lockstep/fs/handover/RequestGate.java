@@ -8,6 +8,11 @@ import java.util.concurrent.TimeUnit;
  * a request that drops pages waits for them. Guarded by its semaphores.
  */
 final class RequestGate {
+  /** Runs while only those reads and writes pass. Returns false if it has not ended in time. */
+  interface Flush {
+    boolean tryRun(long timeoutNs);
+  }
+
   private final int requestsMax;
 
   // Each request that is being served holds one permit.
@@ -28,14 +33,17 @@ final class RequestGate {
   }
 
   /** Waits for the requests under way. False if they do not end in time: the gate stays open. */
-  boolean tryClose(long timeoutNs) throws InterruptedException {
+  boolean tryClose(long timeoutNs, Flush flush) throws InterruptedException {
     long deadlineNs = System.nanoTime() + timeoutNs;
     if (!others.tryAcquire(requestsMax, timeoutNs, TimeUnit.NANOSECONDS)) {
       return false;
     }
     boolean closed = false;
     try {
-      closed = paged.tryAcquire(requestsMax, deadlineNs - System.nanoTime(), TimeUnit.NANOSECONDS);
+      closed =
+          flush.tryRun(deadlineNs - System.nanoTime())
+              && paged.tryAcquire(
+                  requestsMax, deadlineNs - System.nanoTime(), TimeUnit.NANOSECONDS);
       return closed;
     } finally {
       if (!closed) {

@@ -79,8 +79,8 @@ final class Requests implements Journal {
    * Leaves new requests in their slots until {@link #resume}, and waits for the others. False if
    * they do not end in time: nothing is paused then.
    */
-  boolean tryPause(long timeoutNs) throws InterruptedException {
-    return gate.tryClose(timeoutNs);
+  boolean tryPause(long timeoutNs, RequestGate.Flush flush) throws InterruptedException {
+    return gate.tryClose(timeoutNs, flush);
   }
 
   void resume() {
@@ -273,6 +273,9 @@ final class Requests implements Journal {
 
     private void end() {
       leaveFile();
+      if (slot.request.opcode() == KernelRequest.READ) {
+        handles.onFilled(slot.request.handle());
+      }
       slot.clear();
       once.close();
       afterAnswer.forEach(Runnable::run);

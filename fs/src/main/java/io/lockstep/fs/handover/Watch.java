@@ -1,6 +1,10 @@
 package io.lockstep.fs.handover;
 
+import io.lockstep.replication.pages.CacheDropper;
+import io.lockstep.replication.session.Waits;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
@@ -36,6 +40,7 @@ final class Watch extends Thread {
   private final ShortcutNotes shortcuts;
   private final BooleanSupplier unsent;
   private final BooleanSupplier finish;
+  private CacheDropper kernel = CacheDropper.NONE;
 
   /**
    * @param unsent whether any file has writes that not all members have received
@@ -56,6 +61,11 @@ final class Watch extends Thread {
     this.shortcuts = shortcuts;
     this.unsent = unsent;
     this.finish = finish;
+  }
+
+  void start(CacheDropper mounted) {
+    kernel = mounted;
+    start();
   }
 
   @Override
@@ -97,6 +107,17 @@ final class Watch extends Thread {
     }
   }
 
+  /** Stores through mappings should arrive before another mount can take their lease (P60). */
+  private boolean tryFetchStores(long timeoutNs) {
+    List<CompletableFuture<Boolean>> fetches = new ArrayList<>();
+    for (long inode : handles.storable()) {
+      fetches.add(new CompletableFuture<>());
+      kernel.fetchStores(inode, fetches.getLast()::complete);
+    }
+    return Waits.PARK.await(
+        CompletableFuture.allOf(fetches.toArray(CompletableFuture<?>[]::new)), timeoutNs);
+  }
+
   private void awaitSent(long deadlineNs) throws InterruptedException {
     while (true) {
       boolean sent = isAllSent();
@@ -119,7 +140,7 @@ final class Watch extends Thread {
    */
   private void maybeGiveWay(long pid, long pauseNs) throws InterruptedException {
     long startNs = System.nanoTime();
-    if (!requests.tryPause(pauseNs)) {
+    if (!requests.tryPause(pauseNs, this::tryFetchStores)) {
       return;
     }
     try {

@@ -12,7 +12,8 @@ class RequestGateTest {
   @Test
   void readPassesWhileAnAppendWaitsForItsPage() throws Exception {
     Runnable endAppend = gate.enter(false);
-    FutureTask<Boolean> closed = new FutureTask<>(() -> gate.tryClose(Await.DEADLINE_NS));
+    FutureTask<Boolean> closed =
+        new FutureTask<>(() -> gate.tryClose(Await.DEADLINE_NS, _ -> true));
     Thread upgrade = new Thread(closed);
     upgrade.start();
     Await.until(
@@ -24,10 +25,21 @@ class RequestGateTest {
   }
 
   @Test
+  void writeBacksPassDuringTheFlushAndOneThatIsLateLeavesTheGateOpen() throws Exception {
+    RequestGate.Flush late =
+        _ -> {
+          gate.enter(true).run();
+          return false;
+        };
+    assertThat(gate.tryClose(0, late)).isFalse();
+    assertThat(gate.tryClose(0, _ -> true)).isTrue();
+  }
+
+  @Test
   void failedAttemptLeavesTheGateOpen() throws Exception {
     Runnable endRead = gate.enter(true);
-    assertThat(gate.tryClose(0)).isFalse();
+    assertThat(gate.tryClose(0, _ -> true)).isFalse();
     endRead.run();
-    assertThat(gate.tryClose(0)).isTrue();
+    assertThat(gate.tryClose(0, _ -> true)).isTrue();
   }
 }

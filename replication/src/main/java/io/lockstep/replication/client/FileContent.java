@@ -3,6 +3,7 @@ package io.lockstep.replication.client;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.Token;
 import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.DirectWrite;
@@ -55,6 +56,19 @@ public interface FileContent {
    * need the exclusive lease.
    */
   default Runnable beginStorableFill() {
+    return () -> {};
+  }
+
+  /** Such pages have all changes up to this token; NONE = there are none. Never blocks. */
+  default Token storableBasis() {
+    return Token.NONE;
+  }
+
+  /**
+   * Takes over stores that the kernel has made under the {@link #storableBasis} of an earlier
+   * process (P17). The result is to be run once the kernel can be asked to drop pages.
+   */
+  default Runnable inheritStores(Token basis) {
     return () -> {};
   }
 

@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.Token;
 import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.leases.EagerLockHooks;
@@ -149,6 +150,22 @@ final class InodeContent implements FileContent {
   @Override
   public Runnable beginStorableFill() {
     return file.pages().storable().beginFill();
+  }
+
+  @Override
+  public Token storableBasis() {
+    return file.pages().storable().mayExist() ? file.lease().suspension().pagesBasis() : Token.NONE;
+  }
+
+  @Override
+  public Runnable inheritStores(Token basis) {
+    Runnable mounted = file.pages().inheritStores();
+    CompletableFuture<Void> doubted = new CompletableFuture<>();
+    session.run(() -> {
+      file.maybeDoubtStores(basis);
+      doubted.complete(null);
+    });
+    return () -> doubted.thenRun(mounted);
   }
 
   @Override

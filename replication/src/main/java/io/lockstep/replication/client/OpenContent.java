@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
+import io.lockstep.core.Token;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.replication.writes.Descriptor;
@@ -194,6 +195,17 @@ final class OpenContent implements FileContent {
   @Override
   public Runnable beginStorableFill() {
     return thenLeave(enterWhenRoom().beginStorableFill());
+  }
+
+  @Override
+  public Token storableBasis() {
+    InodeContent content = active;
+    return content == null ? Token.NONE : content.storableBasis();
+  }
+
+  @Override
+  public Runnable inheritStores(Token basis) {
+    return thenLeave(enter().inheritStores(basis));
   }
 
   private Runnable thenLeave(Runnable end) {

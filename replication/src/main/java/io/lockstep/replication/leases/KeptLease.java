@@ -19,6 +19,7 @@ import io.lockstep.wire.message.ReclaimLeases;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -153,6 +154,11 @@ public final class KeptLease implements Pausable {
   /** By any thread. Whether another mount has changed the file since this one had its lease. */
   public boolean isChanged(Attributes now) {
     return machine.isChanged(now);
+  }
+
+  /** By any thread. The kernel's pages have all changes of the file up to this token. */
+  public Token pagesBasis() {
+    return Objects.requireNonNullElse(pages.lateStores().basis(), machine.seen());
   }
 
   /** The token that has taken the place of this one of the eager lock. */

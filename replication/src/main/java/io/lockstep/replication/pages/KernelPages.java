@@ -132,6 +132,22 @@ public final class KernelPages {
     }
   }
 
+  /** Whether a store through a mapping has reached the mount, and no lease has taken it yet. */
+  public boolean hasWaitingStores() {
+    return storable.mayExist() && stores.isWritingBack();
+  }
+
+  /**
+   * By any thread. The kernel has stores from the time of an earlier process (P17). They count as
+   * waiting until the result is run.
+   */
+  public Runnable inheritStores() {
+    storable.beginFill().run();
+    countUse();
+    stores.onWriteBackBegun();
+    return stores::onWriteBackEnded;
+  }
+
   /** Whether the kernel may have pages that it must drop before the lease is released. */
   public boolean mayBeThere() {
     return rules.mustDropAgain(usesDropped, uses.get());

@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Judges the stores through mappings that the kernel may still have when a lease runs out (P33). A
+ * Judges the stores through mappings that the kernel may still have when a lease ends (P33). A
  * write-back brings a whole page, which was read under that lease. So they are in doubt until the
  * next exclusive lease shows whether another mount has changed the file. If so, all write-backs
  * fail until the kernel has none of those pages left.
@@ -54,6 +54,12 @@ public final class LateStores {
       doubt = new Doubt(basis, false);
       doubt.look();
     }
+  }
+
+  /** By any thread. That token, or null if the kernel has no such pages. */
+  public @Nullable Token basis() {
+    Doubt now = doubt;
+    return now == null ? null : now.basis;
   }
 
   /** That token, or null unless stores may be waiting for a verdict. */

@@ -530,6 +530,15 @@ public final class FileWrites implements LeaseUser {
   @Override
   public void onOwnershipEnds() {
     owner.end();
+    maybeDoubtStores(lease.suspension().pagesBasis());
+  }
+
+  /** Stores that wait for the next lease must not undo what other mounts change before it (P60). */
+  public void maybeDoubtStores(Token basis) {
+    if (pages.hasWaitingStores() && shared.session().keepsWork()) {
+      pages.lateStores().onExpired(basis);
+      beforeChanges.accept(this);
+    }
   }
 
   @Override

@@ -28,7 +28,7 @@ class MappedStoresTest extends ReadersCase {
   private static final String PAGES = "io.lockstep.replication.pages.KernelPages";
   private static final long WRITE_BACK_NS = 100_000_000;
 
-  private record Page(int index, byte[] bytes) {}
+  private record Page(int index, ByteBuffer bytes) {}
 
   private final Queue<Page> dirty = new ArrayDeque<>();
   private final List<Runnable> afterWriteBacks = new ArrayList<>();
@@ -40,6 +40,7 @@ class MappedStoresTest extends ReadersCase {
   private long file;
   private long mapped;
   private int count;
+  private int refusals;
 
   private void map(int pageCount) {
     count = pageCount;
@@ -60,7 +61,7 @@ class MappedStoresTest extends ReadersCase {
       files.read(mapped, 2L * index, ByteBuffer.wrap(bytes));
       filled.run();
       bytes[0] = 'a';
-      dirty.add(new Page(index, bytes));
+      dirty.add(new Page(index, ByteBuffer.wrap(bytes)));
     }
     return null;
   }
@@ -71,13 +72,25 @@ class MappedStoresTest extends ReadersCase {
     return files.write(handle, 2L * count - 1, ByteBuffer.wrap("b".getBytes(UTF_8)), true);
   }
 
-  private boolean hasBoth() {
+  private String text() {
     pass(5);
-    String found =
-        on(
-            writer,
-            () -> Applications.read(writer, writer.vfs().files().open(ROOT, file, OpenMode.READ)));
-    return found.equals("a.".repeat(count - 1) + "ab");
+    return on(
+        writer,
+        () -> Applications.read(writer, writer.vfs().files().open(ROOT, file, OpenMode.READ)));
+  }
+
+  private boolean hasBoth() {
+    return text().equals("a.".repeat(count - 1) + "ab");
+  }
+
+  /** The reader has to release its lease, and the write-back waits for the next one. */
+  private void restartAllMembersUnderAStore() {
+    map(1);
+    on(reader, this::store);
+    cluster.storages().forEach(node -> node.kill(true));
+    cluster.storages().forEach(StorageNode::start);
+    cluster.await("the write-back", 10, () -> writingBack);
+    pass(0.2);
   }
 
   private boolean keepsBoth(int pageCount, boolean oldKernel) {
@@ -123,10 +136,30 @@ class MappedStoresTest extends ReadersCase {
     assertThat(held).isNotEmpty();
 
     letGo();
-    stored.get();
-    written.get();
+    var _ = stored.get();
+    var _ = written.get();
 
     assertThat(hasBoth()).isTrue();
+  }
+
+  @Test
+  void storeOutlivesItsLeaseIfNoOtherMountChangesTheFile() {
+    restartAllMembersUnderAStore();
+    pass(20);
+    assertThat(text()).isEqualTo("a.");
+    assertThat(refusals).isZero();
+  }
+
+  @Test
+  void storeThatHasOutlivedItsLeaseFailsAndUndoesNothing() throws Exception {
+    holdsOnlyWithout(
+        Patch.of(PAGES, "storable.mayExist() && stores.isWritingBack()", "false"),
+        MappedStoresTest::new,
+        test -> {
+          test.restartAllMembersUnderAStore();
+          test.on(test.writer, test::writeBeside);
+          return test.text().equals(".b") && test.refusals == 1;
+        });
   }
 
   /** Writes the dirty pages back one by one. */
@@ -156,8 +189,14 @@ class MappedStoresTest extends ReadersCase {
     private void writeBack() throws Outcome {
       for (Page page = dirty.poll(); page != null; page = dirty.poll()) {
         reader.fibers().sleep(WRITE_BACK_NS);
-        ByteBuffer bytes = ByteBuffer.wrap(page.bytes);
-        reader.vfs().files().write(mapped, 2L * page.index, bytes, Durability.RECEIVED, true);
+        try {
+          reader
+              .vfs()
+              .files()
+              .write(mapped, 2L * page.index, page.bytes, Durability.RECEIVED, true);
+        } catch (Outcome _) {
+          refusals++;
+        }
       }
       writingBack = false;
       afterWriteBacks.forEach(Runnable::run);

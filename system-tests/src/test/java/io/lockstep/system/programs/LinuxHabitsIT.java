@@ -114,6 +114,11 @@ class LinuxHabitsIT extends ClusterCase {
   }
 
   @Test
+  void storesOutliveAHandoverButUndoNoChangeOfAnotherMount() throws Exception {
+    assertThat(play("outliving", "", true)).isEmpty();
+  }
+
+  @Test
   void sqliteInWalModeKeepsTheCommitsOfTwoMounts() throws Exception {
     assertThat(play("committing", 20, false)).isEmpty();
   }
