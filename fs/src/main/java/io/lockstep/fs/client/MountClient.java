@@ -142,7 +142,12 @@ public final class MountClient {
   public Vfs serve(VfsOptions options, Handover kept) throws IOException {
     handover = kept;
     buildVfs(kept.options(options));
-    kept.restore(vfs, locks, session.client(), files::hasUnsentWrites, files::tryFinishCycles);
+    kept.restore(
+        vfs,
+        locks,
+        session.client(),
+        () -> files.hasUnsentWrites() || vfs.hasWaitingRescues(),
+        files::tryFinishCycles);
     limitShortcuts(kept.shortcuts());
     session.serve(new Parts());
     if (vfs.options().process() > 1) {

@@ -93,6 +93,10 @@ final class LostAndFound {
     return ended;
   }
 
+  boolean awaitsRoom() {
+    return places.availablePermits() < WAITING_MAX;
+  }
+
   /** Only the first in the queue tries again. */
   private void queue(Copy copy, long root) {
     long inode = copy.attributes().getInode();

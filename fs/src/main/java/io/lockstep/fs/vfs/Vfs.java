@@ -141,6 +141,11 @@ public final class Vfs implements AutoCloseable {
     return lostAndFound.begin(copy, volumeRoot);
   }
 
+  /** Whether such a copy waits for room, and would end with this process. */
+  public boolean hasWaitingRescues() {
+    return lostAndFound.awaitsRoom();
+  }
+
   public HeldInodes held() {
     return held;
   }
