@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +41,7 @@ final class Handles {
   private final Set<KeptFile> written = ConcurrentHashMap.newKeySet();
 
   private final ClosedFileNotes closed;
+  private final AtomicLong storableFills = new AtomicLong();
 
   Handles(Vfs vfs, EntryLog log) {
     this.vfs = vfs;
@@ -293,7 +295,8 @@ final class Handles {
   /** A read has filled pages. */
   void onFilled(long handle) {
     KeptFile kept = files.get(handle);
-    if (kept != null) {
+    if (kept != null && !kept.file.content().storableBasis().equals(Token.NONE)) {
+      storableFills.incrementAndGet();
       refreshBasis(kept);
     }
   }
@@ -316,11 +319,14 @@ final class Handles {
         .reduce(Token.NONE, WriterTokens::newer);
   }
 
-  /** See {@link FileContent#inheritStores}. A write-back through this handle is waiting. */
-  Runnable inheritStores(long handle) {
-    KeptFile kept = files.get(handle);
-    Token basis = kept == null ? Token.NONE : basisOf(kept.file.inode());
-    return basis.equals(Token.NONE) ? () -> {} : kept.file.content().inheritStores(basis);
+  /** See {@link FileContent#inheritStores}. The file must be {@link #storable}. */
+  Runnable inheritStores(long inode) {
+    return handlesOf(inode).iterator().next().file.content().inheritStores(basisOf(inode));
+  }
+
+  /** How often a read has filled pages of such files. */
+  long storableFills() {
+    return storableFills.get();
   }
 
   private void refresh(KeptFile kept) {

@@ -208,9 +208,9 @@ public final class Handover implements AutoCloseable {
     locksReported = locks.inherit(handles.inheritLocks(cutOff), handles::onLocksChanged);
     onSessionOpened(master.origin());
     whenMounted =
-        left.slots().stream()
-            .filter(slot -> slot.request.isMappedWrite())
-            .map(slot -> handles.inheritStores(slot.request.handle()))
+        handles.storable().stream()
+            .filter(left::mayHaveStores)
+            .map(handles::inheritStores)
             .toList();
     requests = new Requests(memory, log, handles, left, master);
     watch = new Watch(memory.successor(), requests, handles, shortcuts, unsent, finish);

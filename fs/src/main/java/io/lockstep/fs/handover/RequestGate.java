@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
 final class RequestGate {
   /** Runs while only those reads and writes pass. Returns false if it has not ended in time. */
   interface Flush {
-    boolean tryRun(long timeoutNs);
+    boolean tryRun(long timeoutNs) throws InterruptedException;
   }
 
   private final int requestsMax;

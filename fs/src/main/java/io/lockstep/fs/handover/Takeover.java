@@ -61,6 +61,13 @@ final class Takeover {
   record Left(
       List<RequestSlot> slots, List<ByteString> deferred, ByteString init, Set<Long> undropped) {
     static final Left NOTHING = new Left(List.of(), List.of(), ByteString.EMPTY, Set.of());
+
+    /** Whether stores through a mapping of this file may still arrive. */
+    boolean mayHaveStores(long inode) {
+      return undropped.contains(inode)
+          || slots.stream()
+              .anyMatch(slot -> slot.request.isMappedWrite() && slot.request.node() == inode);
+    }
   }
 
   Takeover(StateMemory memory, EntryLog log, KernelLink device) {

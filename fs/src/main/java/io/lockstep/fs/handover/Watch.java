@@ -2,7 +2,6 @@ package io.lockstep.fs.handover;
 
 import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.session.Waits;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -18,6 +17,7 @@ final class Watch extends Thread {
   private static final Logger LOG = LoggerFactory.getLogger(Watch.class);
   private static final long TICK_MS = 50;
   private static final int TICKS_FOR_ALL = 20;
+  private static final int FETCHES_MAX = 4;
 
   /**
    * How long new requests wait for an upgrade to begin, in each try. A request under way may be
@@ -107,15 +107,32 @@ final class Watch extends Thread {
     }
   }
 
-  /** Stores through mappings should arrive before another mount can take their lease (P60). */
-  private boolean tryFetchStores(long timeoutNs) {
-    List<CompletableFuture<Boolean>> fetches = new ArrayList<>();
-    for (long inode : handles.storable()) {
-      fetches.add(new CompletableFuture<>());
-      kernel.fetchStores(inode, fetches.getLast()::complete);
+  /**
+   * Stores through mappings should arrive before another mount can take their lease (P60). Programs
+   * store again until their next call waits. One that makes no call must not prevent the upgrade.
+   */
+  private boolean tryFetchStores(long timeoutNs) throws InterruptedException {
+    long deadlineNs = System.nanoTime() + timeoutNs;
+    List<Long> files = handles.storable();
+    long fills = -1;
+    for (int round = 0;
+        round < FETCHES_MAX && !files.isEmpty() && fills != handles.storableFills();
+        round++) {
+      fills = handles.storableFills();
+      CompletableFuture<?>[] all =
+          files.stream().map(this::fetch).toArray(CompletableFuture<?>[]::new);
+      if (!Waits.PARK.await(CompletableFuture.allOf(all), deadlineNs - System.nanoTime())) {
+        return false;
+      }
+      Thread.sleep(TICK_MS);
     }
-    return Waits.PARK.await(
-        CompletableFuture.allOf(fetches.toArray(CompletableFuture<?>[]::new)), timeoutNs);
+    return true;
+  }
+
+  private CompletableFuture<Boolean> fetch(long inode) {
+    CompletableFuture<Boolean> fetched = new CompletableFuture<>();
+    kernel.fetchStores(inode, fetched::complete);
+    return fetched;
   }
 
   private void awaitSent(long deadlineNs) throws InterruptedException {

@@ -132,9 +132,9 @@ public final class KernelPages {
     }
   }
 
-  /** Whether a store through a mapping has reached the mount, and no lease has taken it yet. */
+  /** Whether a write-back waits for a lease, or the kernel may still hold one back. */
   public boolean hasWaitingStores() {
-    return storable.mayExist() && stores.isWritingBack();
+    return storable.mayExist() && (stores.isWritingBack() || stores.isUndropped());
   }
 
   /**

@@ -153,7 +153,7 @@ class MappedStoresTest extends ReadersCase {
   @Test
   void storeThatHasOutlivedItsLeaseFailsAndUndoesNothing() throws Exception {
     holdsOnlyWithout(
-        Patch.of(PAGES, "storable.mayExist() && stores.isWritingBack()", "false"),
+        Patch.of(PAGES, "stores.isWritingBack() || stores.isUndropped()", "false"),
         MappedStoresTest::new,
         test -> {
           test.restartAllMembersUnderAStore();
