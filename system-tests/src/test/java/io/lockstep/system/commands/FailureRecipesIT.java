@@ -326,6 +326,7 @@ class FailureRecipesIT {
   void onlyMasterIsLost() throws Exception {
     Path backup = backup();
     lose(MASTER);
+    assertThat(complaint("doctor")).contains("metadata restore");
     operator.types(
         Operator.command(complaint("quickstart"), "metadata restore")
             .replaceFirst("restore \\S+", "restore " + backup));

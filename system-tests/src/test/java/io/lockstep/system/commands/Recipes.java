@@ -38,6 +38,7 @@ final class Recipes implements BeforeEachCallback, AfterEachCallback {
   }
 
   private static final Pattern CODE = Pattern.compile("`([^`]+)`");
+  private static final Set<String> NAMES = Set.of(ClusterCase.VOLUME, "lost+found");
   private static final Pattern STEP = Pattern.compile("\\d+\\. ");
   private static final Pattern PLACEHOLDER = Pattern.compile("(?<= )[A-Z]\\S+");
 
@@ -75,7 +76,7 @@ final class Recipes implements BeforeEachCallback, AfterEachCallback {
     return CODE.matcher(text)
         .results()
         .map(code -> code.group(1))
-        .filter(code -> !code.startsWith("-") && !code.equals(ClusterCase.VOLUME))
+        .filter(code -> !code.startsWith("-") && !NAMES.contains(code))
         .toList();
   }
 
