@@ -4,11 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Shell;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The launcher takes a token out of its arguments before it starts any other program. */
+/** The launcher hides a token and the former directory before it starts any other program. */
 class LauncherTokenTest {
   private static final String TOKEN = "CAESDjEwLjAuMC4xOjE0MjQw_a-b";
 
@@ -39,5 +40,15 @@ class LauncherTokenTest {
             .run(PROGRAMS + "token=%s; %s %s".formatted(TOKEN, launcher, typed));
     assertThat(said).isEqualTo(arguments + " < " + TOKEN);
     assertThat(top.resolve("seen")).content().contains("--token-file").doesNotContain("CAES");
+  }
+
+  @Test
+  void noProcessLearnsTheFormerDirectoryWhichMayBeInAMountThatWaits() throws Exception {
+    String launcher = Shell.quote(Path.of("../lockstep").toAbsolutePath());
+    String java = "printf '#!/bin/sh\\necho ${OLDPWD:-none}\\n' >jdk/bin/java; ";
+    String said =
+        new SourcedScript("common.sh", top)
+            .run(PROGRAMS + java + "OLDPWD=/usr " + launcher + " doctor");
+    assertThat(said).isEqualTo("none");
   }
 }
