@@ -76,7 +76,8 @@ public final class ReservedSpace {
   /** Whether these ranges can be written without more space. */
   public boolean needsNoSpace(List<Range> ranges, DiskSpace space) {
     try {
-      return holds(ranges) && !(space.copiesOnWrite() && occupied().hasDataInHead(ranges));
+      return occupied().missingInHead(ranges) == 0
+          && !(space.copiesOnWrite() && occupied().hasDataInHead(ranges));
     } catch (IOException e) {
       return false;
     }

@@ -125,6 +125,10 @@ class FullDiskIT extends ClusterCase {
     System.out.println("whole files: " + whole);
     assertThat(whole).hasSizeBetween(5, FILES_MAX - 3);
     script(mountPoint, "dd if=/dev/urandom of=reserved bs=1M count=4 conv=notrunc,fsync");
+    // As on ext4, the blocks that a file has can be written again.
+    script(
+        mountPoint,
+        "f=file%d; dd if=$f of=$f bs=1M conv=notrunc,fsync".formatted(whole.getFirst()));
     for (JsonNode row : cluster.members()) {
       assertThat(row.path("mode").asString()).as("nobody is blamed: " + row).isEqualTo("RW");
     }
