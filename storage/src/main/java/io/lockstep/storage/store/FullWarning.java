@@ -1,6 +1,5 @@
 package io.lockstep.storage.store;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Limits;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
@@ -8,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * Keeps the last room of a disk for buffered writes, until all mounts have heard that it is nearly
  * full (P45). A change that would take that room sooner waits, and the disk counts as nearly full
- * from then on. Guarded by its own lock.
+ * from then on. Guarded by its volatile fields.
  */
 final class FullWarning {
   /** A heartbeat to the master, and a renewal of each session. */
@@ -16,27 +15,21 @@ final class FullWarning {
 
   private static final long KEPT_BYTES = Limits.NEARLY_FULL_BYTES / 2;
 
-  private final Object lock = new Object();
-
   /** When the disk was last not nearly full. */
-  @GuardedBy("lock")
-  private OptionalLong roomyNs = OptionalLong.empty();
+  private volatile OptionalLong roomyNs = OptionalLong.empty();
 
   /** When a change has last wanted the kept room. */
-  @GuardedBy("lock")
-  private OptionalLong wantedNs = OptionalLong.empty();
+  private volatile OptionalLong wantedNs = OptionalLong.empty();
 
   /** The room that the daemon reports, if it has so much. */
   long reported(long availableBytes, long nowNs) {
-    synchronized (lock) {
-      if (isRecent(wantedNs, nowNs)) {
-        return Math.min(availableBytes, Limits.NEARLY_FULL_BYTES - 1);
-      }
-      if (availableBytes >= Limits.NEARLY_FULL_BYTES) {
-        roomyNs = OptionalLong.of(nowNs);
-      }
-      return availableBytes;
+    if (isRecent(wantedNs, nowNs)) {
+      return Math.min(availableBytes, Limits.NEARLY_FULL_BYTES - 1);
     }
+    if (availableBytes >= Limits.NEARLY_FULL_BYTES) {
+      roomyNs = OptionalLong.of(nowNs);
+    }
+    return availableBytes;
   }
 
   /** Whether a change that is not buffered has to wait. One that does not fit fails instead. */
@@ -45,11 +38,9 @@ final class FullWarning {
     if (leftBytes < 0 || leftBytes >= KEPT_BYTES) {
       return false;
     }
-    synchronized (lock) {
-      reported(availableBytes, nowNs);
-      wantedNs = OptionalLong.of(nowNs);
-      return isRecent(roomyNs, nowNs);
-    }
+    reported(availableBytes, nowNs);
+    wantedNs = OptionalLong.of(nowNs);
+    return isRecent(roomyNs, nowNs);
   }
 
   private static boolean isRecent(OptionalLong thenNs, long nowNs) {
