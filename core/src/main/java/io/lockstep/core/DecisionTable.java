@@ -52,9 +52,9 @@ public record DecisionTable<V extends Enum<V>>(
         found.add(row.verdict);
       }
     }
-    boolean isClear = found.size() == 1 && !found.get(0).name().equals("IMPOSSIBLE");
+    boolean isClear = found.size() == 1 && !found.getFirst().name().equals("IMPOSSIBLE");
     Check.that(isClear, "the table answers %s to %s", found, Arrays.asList(values));
-    return found.get(0);
+    return found.getFirst();
   }
 
   private Row<V> row(String line) {

@@ -112,7 +112,7 @@ final class ChangeWalk {
     resumed = checkpoints.last().getLevelsCount() == 0 ? null : checkpoints.last();
     enter(top, visitor);
     while (!levels.isEmpty()) {
-      Level level = levels.get(levels.size() - 1);
+      Level level = levels.getLast();
       if (!level.rows.isEmpty()) {
         visit(level, visitor);
       } else if (level.next == null || !level.next.isEmpty()) {
@@ -121,10 +121,10 @@ final class ChangeWalk {
         fetch(level);
       } else {
         resumed = null;
-        levels.remove(levels.size() - 1);
+        levels.removeLast();
         if (!levels.isEmpty()) {
           visitor.onLeft(level.directory);
-          pass(levels.get(levels.size() - 1));
+          pass(levels.getLast());
         }
       }
     }
@@ -163,7 +163,7 @@ final class ChangeWalk {
 
   /** The path of the row that is being visited. */
   ByteString path() {
-    return path(levels.get(levels.size() - 1));
+    return path(levels.getLast());
   }
 
   private static ByteString path(Level level) {
@@ -224,7 +224,7 @@ final class ChangeWalk {
               VolumeTree.child(directory.original.getTargetPath(), entry.getName()), 0, task);
         }
       }
-      long cursor = page.get(page.size() - 1).getCursor();
+      long cursor = page.getLast().getCursor();
       if (checkpoints.isDue()) {
         checkpoint(checkpoints.phase().setSweep(cursor));
       }

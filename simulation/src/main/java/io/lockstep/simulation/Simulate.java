@@ -333,7 +333,7 @@ public final class Simulate {
   private static void allowOnly(List<String> args, List<String> options) {
     for (String word : args) {
       if (word.startsWith("--") && !options.contains(word)) {
-        throw new IllegalArgumentException(word + " does not go with " + options.get(0));
+        throw new IllegalArgumentException(word + " does not go with " + options.getFirst());
       }
     }
   }

@@ -42,7 +42,7 @@ final class Withdrawals {
   }
 
   private String line(String reason, Sum sum) {
-    Workload first = List.copyOf(sum.workloads).get(0);
+    Workload first = List.copyOf(sum.workloads).getFirst();
     String among =
         sum.workloads.size() == 1
             ? seeds.get(first) + " seeds of " + first

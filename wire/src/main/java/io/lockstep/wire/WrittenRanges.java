@@ -18,7 +18,7 @@ public final class WrittenRanges {
   public static WriteObject.Builder message(List<Range> ranges) {
     WriteObject.Builder write = WriteObject.newBuilder();
     if (ranges.size() == 1) {
-      return write.setOffset(ranges.get(0).offset());
+      return write.setOffset(ranges.getFirst().offset());
     }
     for (Range range : ranges) {
       write.addExtentsBuilder().setOffset(range.offset()).setLength((int) range.length());

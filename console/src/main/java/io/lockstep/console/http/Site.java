@@ -80,7 +80,7 @@ public final class Site {
     try {
       QueryStringDecoder form =
           post ? new QueryStringDecoder(request.content().toString(UTF_8), false) : uri;
-      form.parameters().forEach((field, values) -> fields.put(field, values.get(0)));
+      form.parameters().forEach((field, values) -> fields.put(field, values.getFirst()));
     } catch (IllegalArgumentException e) {
       return refuse(HttpResponseStatus.BAD_REQUEST, e.getMessage());
     }

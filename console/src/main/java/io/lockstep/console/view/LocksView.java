@@ -70,7 +70,7 @@ public record LocksView(List<LockedFile> files, List<LeaseView> leases, boolean 
   }
 
   private static LockedFile file(List<FileLockRow> rows, FileNames names) {
-    FileNames.Name name = names.of(rows.get(0).getInode());
+    FileNames.Name name = names.of(rows.getFirst().getInode());
     return new LockedFile(
         name.volume(),
         name.path(),

@@ -88,7 +88,7 @@ public record Safety(
   private static String sentence(
       Condition worst, List<String> affected, int findings, String caveat) {
     String where =
-        affected.size() == 1 ? "volume " + affected.get(0) : affected.size() + " volumes";
+        affected.size() == 1 ? "volume " + affected.getFirst() : affected.size() + " volumes";
     return switch (worst) {
       case DAMAGED -> "Files in " + where + " are damaged.";
       case UNREADABLE -> "Files in " + where + " cannot be read now.";

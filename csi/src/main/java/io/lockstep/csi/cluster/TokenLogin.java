@@ -102,7 +102,7 @@ public final class TokenLogin implements ClusterLogin {
     }
     Issued issued =
         enrol(token, Enrol.newBuilder().setVolumeName(volume.name()).setVolume(volume.id()));
-    return Long.parseUnsignedLong(issued.key.holder().grants().get(0).volume());
+    return Long.parseUnsignedLong(issued.key.holder().grants().getFirst().volume());
   }
 
   /** Whether the leading master knows this token, whatever it allows. */

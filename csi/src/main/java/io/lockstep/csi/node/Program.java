@@ -46,7 +46,7 @@ final class Program {
       return new Ended(await(child.onExit(), limit).exitValue() == 0, output);
     } catch (IOException e) {
       child.toHandle().destroyForcibly();
-      throw new IOException(command.get(0) + ": " + IoReason.of(e), e);
+      throw new IOException(command.getFirst() + ": " + IoReason.of(e), e);
     }
   }
 

@@ -102,7 +102,7 @@ final class LostFiles {
       if (row.getVolume() == 0 && !inUse.contains(inode)) {
         lost.end(inode);
       } else if (!row.getPath().isEmpty()) {
-        ByteString path = below(rows.get(0).getPath(), row.getPath());
+        ByteString path = below(rows.getFirst().getPath(), row.getPath());
         found.add(LostFile.newBuilder().setInode(inode).setPath(path).build());
       }
     }

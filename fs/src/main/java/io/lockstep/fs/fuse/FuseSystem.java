@@ -60,7 +60,7 @@ final class FuseSystem {
    */
   static int backgroundMax(int asked) {
     try {
-      return Math.min(asked, Integer.parseInt(Files.readAllLines(USER_BACKGROUND_MAX).get(0)));
+      return Math.min(asked, Integer.parseInt(Files.readAllLines(USER_BACKGROUND_MAX).getFirst()));
     } catch (IOException e) {
       // Without sysfs, allow for a small machine.
       return asked / 4;

@@ -62,7 +62,7 @@ public record Keeper(ProcessHandle process) {
     int[] pid = {0};
     int errno =
         SystemCalls.C.posix_spawnp(
-            pid, words.get(0), 0, 0, words.toArray(String[]::new), environment());
+            pid, words.getFirst(), 0, 0, words.toArray(String[]::new), environment());
     if (errno != 0) {
       throw new IOException(
           "the keeper of the mount needs setsid, which fails with errno " + errno);

@@ -30,7 +30,7 @@ final class PagedFiles {
       RangeSet all = RangeSet.of(pages);
       others.pages.forEach(all::add);
       if (all.count() > RANGES_MAX) {
-        all.add(new Range(all.ranges().get(0).offset(), all.end()));
+        all.add(new Range(all.ranges().getFirst().offset(), all.end()));
       }
       return new Uses(Math.max(handle, others.handle), all.ranges());
     }

@@ -83,7 +83,7 @@ final class ReleasedLocks {
             .map(Map.Entry::getKey)
             .filter(release -> files.test(release.inode))
             .toList();
-    LockdPosition first = later.isEmpty() ? LockdPosition.FIRST : later.get(0).after;
+    LockdPosition first = later.isEmpty() ? LockdPosition.FIRST : later.getFirst().after;
     long holder =
         expiries.stream()
             .filter(expiry -> endedInTerm == 0 && expiry.atNs - sinceNs >= 0)

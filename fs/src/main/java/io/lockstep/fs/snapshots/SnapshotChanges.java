@@ -200,7 +200,7 @@ public final class SnapshotChanges {
   /** Asks about the first piece. Null if a program may have written one of them meanwhile (P16). */
   private @Nullable Reply tryAsk(List<StoredPiece> read, ReadRunner.Question question)
       throws Outcome {
-    StoredPiece first = read.get(0);
+    StoredPiece first = read.getFirst();
     if (first.object() == 0) {
       throw new Outcome(
           ErrorCode.IO_ERROR, "the snapshot has lost this file in a metadata restore");

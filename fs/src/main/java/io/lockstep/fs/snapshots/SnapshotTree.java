@@ -208,7 +208,7 @@ public final class SnapshotTree {
     if (found.isEmpty()) {
       throw new Outcome(ErrorCode.NOT_FOUND, "no such name");
     }
-    return numbered(slot(parent), found.get(0));
+    return numbered(slot(parent), found.getFirst());
   }
 
   /** Whether a listing has said that the inode has no extended attribute. */
@@ -431,7 +431,7 @@ public final class SnapshotTree {
   private Map<Long, byte[]> readAll(List<Attributes> files) throws Outcome {
     Map<Long, Integer> sizes = new LinkedHashMap<>();
     files.forEach(file -> sizes.put(plain(file.getInode()), (int) file.getSize()));
-    long set = files.get(0).getSet();
+    long set = files.getFirst().getSet();
     LongPredicate wasCurrent = contents.watchEpoch(set);
     Map<Long, byte[]> read = contents.readObjects(set, sizes);
     if (read.isEmpty()) {

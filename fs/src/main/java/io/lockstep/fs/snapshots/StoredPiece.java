@@ -73,11 +73,11 @@ record StoredPiece(
             .ask(SnapshotTree.query(file).setFindSegments(find).build())
             .getSegments()
             .getSegmentsList();
-    long first = next.isEmpty() ? Long.MAX_VALUE : next.get(0).getOffset();
+    long first = next.isEmpty() ? Long.MAX_VALUE : next.getFirst().getOffset();
     if (first > place.offset()) {
       return hole(size, new Range(place.offset(), first));
     }
-    Segment segment = next.get(0);
+    Segment segment = next.getFirst();
     long inode = SnapshotTree.number(SnapshotTree.slot(file), segment.getInode());
     long shown = Math.min(segment.getSize(), size - place.offset());
     return new StoredPiece(size, place, shown, inode, segment.getSet(), locate(master, inode));

@@ -62,7 +62,7 @@ final class DirectoriesAhead {
     List<Long> fetched =
         reply.getLeasedList().stream().map(item -> item.getDirectory().getInode()).toList();
     // Guesses that did not fit into the answer cost nothing. Refused ones must not go on for free.
-    window.onFetched(fetched.contains(guesses.get(0)) ? fetched : guesses);
+    window.onFetched(fetched.contains(guesses.getFirst()) ? fetched : guesses);
     return true;
   }
 }

@@ -344,7 +344,7 @@ final class WriteBehind {
       boolean known,
       List<Long> directories,
       ApplyChanges.Change.Builder change) {
-    boolean alone = names.cache().isAlone(pending, directories.get(0));
+    boolean alone = names.cache().isAlone(pending, directories.getFirst());
     ChangeQueue.Queued[] queued = {null};
     BooleanSupplier add =
         () -> {

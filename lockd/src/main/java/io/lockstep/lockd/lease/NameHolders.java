@@ -134,7 +134,7 @@ final class NameHolders {
   List<LeaseEffect> trim() {
     List<Session> bySize = new ArrayList<>(sessions.values());
     bySize.sort(Comparator.comparingInt(each -> -each.directories.size()));
-    largest = bySize.isEmpty() ? 0 : bySize.get(0).directories.size();
+    largest = bySize.isEmpty() ? 0 : bySize.getFirst().directories.size();
     List<LeaseEffect> recalls = new ArrayList<>();
     long wanted = Math.min(TRIMMED_MAX, excess());
     for (Session holder : bySize) {

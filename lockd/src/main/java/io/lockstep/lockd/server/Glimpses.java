@@ -35,7 +35,7 @@ final class Glimpses {
   Optional<Attributes> offer(long inode) {
     List<Optional<Attributes>> all = waiting.getOrDefault(inode, List.of());
     boolean needsLog = all.isEmpty() || all.contains(Optional.empty());
-    return needsLog ? Optional.empty() : all.get(all.size() - 1);
+    return needsLog ? Optional.empty() : all.getLast();
   }
 
   /** The requests that {@code answering} ends get these values. */

@@ -47,7 +47,10 @@ public final class BackupOperations {
     }
     if (rows.size() > TARGETS_MAX) {
       rows.remove(
-          rows.stream().filter(row -> row.getEverySeconds() == 0).findFirst().orElse(rows.get(0)));
+          rows.stream()
+              .filter(row -> row.getEverySeconds() == 0)
+              .findFirst()
+              .orElse(rows.getFirst()));
     }
     Catalogue.put(state, volume.toBuilder().clearBackups().addAllBackups(rows).build());
     return Replies.OK;

@@ -73,7 +73,7 @@ final class CloneOperations {
             .setName(request.getNewVolume())
             .setReplicas(origin.getReplicas())
             .setMinReplicas(origin.getMinReplicas())
-            .addAllMembers(inStep(sets.get(0)))
+            .addAllMembers(inStep(sets.getFirst()))
             .build();
     Reply added = volumes.add(state, add, nowNs);
     if (!Replies.isOk(added)) {

@@ -75,7 +75,7 @@ public final class CloneRecords {
     clones.add(clone);
     List<CloneRecord> ended = clones.stream().filter(each -> !Cloning.isUnderWay(each)).toList();
     if (ended.size() > ENDED_MAX) {
-      clones.remove(ended.get(0));
+      clones.remove(ended.getFirst());
     }
     Catalogue.put(state, origin, all.toBuilder().clearClones().addAllClones(clones).build());
   }

@@ -68,7 +68,7 @@ public final class UndoSnapshots {
     if (ready.isEmpty()) {
       return Optional.empty();
     }
-    SnapshotRecord newest = ready.get(ready.size() - 1);
+    SnapshotRecord newest = ready.getLast();
     List<SnapshotRecord> surplus =
         ready.size() > KEPT_MAX ? ready.subList(1, ready.size() - 1) : List.of();
     List<Long> cloned = CloneRecords.underWay(all).stream().map(CloneRecord::getSnapshot).toList();

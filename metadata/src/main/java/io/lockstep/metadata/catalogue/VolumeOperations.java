@@ -220,7 +220,7 @@ public final class VolumeOperations {
     }
     List<CloneRecord> clones = CloneRecords.underWay(catalogue.snapshots(volume.getVolume()));
     if (!clones.isEmpty()) {
-      return CloneRecords.busyWith(clones.get(0));
+      return CloneRecords.busyWith(clones.getFirst());
     }
     if (volume.getState() == VolumeRecord.State.LIVE) {
       for (SessionRecord session : catalogue.sessions()) {

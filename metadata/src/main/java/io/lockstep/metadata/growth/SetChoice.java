@@ -117,7 +117,7 @@ public final class SetChoice {
     List<Rated> ranked =
         sets.stream().filter(SetChoice::hasInodes).sorted(RANK.thenComparing(PREFERENCE)).toList();
     return ranked.stream()
-        .takeWhile(set -> RANK.compare(set, ranked.get(0)) == 0)
+        .takeWhile(set -> RANK.compare(set, ranked.getFirst()) == 0)
         .map(Rated::config)
         .toList();
   }

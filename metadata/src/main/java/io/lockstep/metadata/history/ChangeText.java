@@ -86,7 +86,7 @@ public record ChangeText(Map<ByteString, String> daemons) {
             : (verb + " " + String.join(" ", subjects)).strip()
                 + (details.isEmpty() ? "" : ": " + String.join(", ", details));
     return EventTable.notice(
-        verb.replace(' ', '-'), subjects.isEmpty() ? "" : subjects.get(0), text);
+        verb.replace(' ', '-'), subjects.isEmpty() ? "" : subjects.getFirst(), text);
   }
 
   /** Like {@code promote mirror photos: force}. The credentials are never looked at. */

@@ -214,7 +214,7 @@ public final class Chronicle {
 
   private static void maybeMerge(List<EventNote.Builder> sameKind) {
     if (sameKind.size() > SAME_KIND_MAX) {
-      EventNote.Builder first = sameKind.get(0);
+      EventNote.Builder first = sameKind.getFirst();
       List<EventNote.Builder> others = sameKind.subList(1, sameKind.size());
       List<String> names = others.stream().map(note -> note.getEvent().getAbout()).toList();
       first.setEvent(remark(first.getEvent(), "likewise " + Phrases.some(names, ", ")));

@@ -121,7 +121,7 @@ final class ReplicaTopics {
     round.consequence(
         key,
         Integer.SIZE - Integer.numberOfLeadingZeros(volumes.size()),
-        warning(kind, one ? volumes.get(0) : "", sentence.formatted(names)),
+        warning(kind, one ? volumes.getFirst() : "", sentence.formatted(names)),
         over);
   }
 

@@ -89,7 +89,7 @@ final class KeptRows implements KvTransaction {
   }
 
   private void keep(byte[] key) {
-    long newest = since.get(0);
+    long newest = since.getFirst();
     if (!KeyLayout.isOfInode(key) || Keys.number(key, Keys.FIRST_ID) > newest) {
       return;
     }

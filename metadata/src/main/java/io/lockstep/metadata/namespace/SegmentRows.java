@@ -81,7 +81,7 @@ final class SegmentRows {
     List<Dentry> found = new ArrayList<>();
     if (!cuts.isEmpty()) {
       state.scan(
-          KeyLayout.name(file, name(cuts.get(0).getOffset())),
+          KeyLayout.name(file, name(cuts.getFirst().getOffset())),
           Keys.endOf(KeyLayout.names(file)),
           (key, value) -> {
             Dentry entry = Dentry.ofName(KeyLayout.nameIn(key), value);

@@ -24,7 +24,7 @@ public final class SpaceHistory {
 
   /** Notes that the report of the whole volume was true at this time. */
   public SpaceHistory with(SpaceReport report, long atNs) {
-    if (!all.isEmpty() && atNs - all.get(all.size() - 1).atNs() < SPACING_NS) {
+    if (!all.isEmpty() && atNs - all.getLast().atNs() < SPACING_NS) {
       return this;
     }
     List<Earlier> needed = new ArrayList<>(all.subList(dayBefore(atNs), all.size()));
@@ -34,7 +34,7 @@ public final class SpaceHistory {
 
   /** The newest sizes that are a day older, or else the oldest; null if none are older. */
   @Nullable Earlier before(long atNs) {
-    return all.isEmpty() || atNs - all.get(0).atNs() <= 0 ? null : all.get(dayBefore(atNs));
+    return all.isEmpty() || atNs - all.getFirst().atNs() <= 0 ? null : all.get(dayBefore(atNs));
   }
 
   private int dayBefore(long atNs) {

@@ -63,7 +63,7 @@ final class Balance {
       targets.sort(Comparator.comparingDouble(layout::fill));
       Move move = null;
       while (move == null && !sources.isEmpty()) {
-        move = relieve(sources.remove(sources.size() - 1), targets);
+        move = relieve(sources.removeLast(), targets);
       }
       if (move != null) {
         moves.add(counted(move));

@@ -83,7 +83,7 @@ public final class MemberChoice {
 
   private Optional<List<Place>> knownCombination(List<Place> best) {
     List<List<Place>> known =
-        layout.setsOn(layout.disk(best.get(0).daemon())).stream().map(layout::places).toList();
+        layout.setsOn(layout.disk(best.getFirst().daemon())).stream().map(layout::places).toList();
     if (known.stream().flatMap(List::stream).distinct().count() <= PARTNERS) {
       return Optional.empty();
     }

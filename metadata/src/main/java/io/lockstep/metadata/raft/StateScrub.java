@@ -92,7 +92,7 @@ final class StateScrub {
         }
         return true;
       }
-      last = next.isEmpty() ? DONE : name(next.get(0));
+      last = next.isEmpty() ? DONE : name(next.getFirst());
       // A bad sector in the former file must not hinder the write.
       Files.deleteIfExists(file);
       Files.writeString(file, TimeUnit.NANOSECONDS.toSeconds(beganNs) + " " + last);

@@ -53,7 +53,7 @@ record MasterIdentity(long cluster, String master, int level) {
   static MasterIdentity decode(Path file) throws IOException {
     String text = Files.readString(file, StandardCharsets.ISO_8859_1);
     List<String> lines = text.lines().toList();
-    String[] head = lines.isEmpty() ? new String[0] : lines.get(0).split(" ", -1);
+    String[] head = lines.isEmpty() ? new String[0] : lines.getFirst().split(" ", -1);
     if (head.length != 2 || !head[0].equals(KIND)) {
       throw new IOException(
           "directory " + file.getParent() + " is not a master's data directory: see " + file);

@@ -27,12 +27,12 @@ public record ExtentBatch(List<Extent> extents) {
 
   /** Whether it is one small extent that has all bytes of a file of this size. */
   public boolean isSmallFile(long sizeBytes) {
-    Extent first = extents.get(0);
+    Extent first = extents.getFirst();
     return extents.size() == 1 && first.isSmall() && first.offset == 0 && first.end() == sizeBytes;
   }
 
   long end() {
-    return extents.get(extents.size() - 1).end();
+    return extents.getLast().end();
   }
 
   public List<Range> ranges() {
@@ -42,7 +42,7 @@ public record ExtentBatch(List<Extent> extents) {
   /** The bytes of all ranges, one after another. Valid until they are flushed, or if retained. */
   public Payload payload() {
     if (extents.size() == 1) {
-      return extents.get(0).payload();
+      return extents.getFirst().payload();
     }
     ByteBuffer all = ByteBuffer.allocate(extents.stream().mapToInt(Extent::length).sum());
     extents.forEach(extent -> all.put(extent.view(extent.offset, extent.end())));

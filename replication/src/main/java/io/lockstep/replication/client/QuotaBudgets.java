@@ -95,7 +95,7 @@ final class QuotaBudgets {
    */
   boolean tryCreateBehind(AccountIds ids) {
     Map<Long, AccountRoom> pushed = rooms;
-    long needed = FILES_MARGIN + created.incrementAndGet() - createdBefore.get(0);
+    long needed = FILES_MARGIN + created.incrementAndGet() - createdBefore.getFirst();
     return pushed.isEmpty()
         || ids.all().stream()
             .map(account -> roomOf(account, pushed))

@@ -164,7 +164,7 @@ final class Relays {
     long sentNs = session.nowNs();
     members.stage(
         members.configs().view(staging.set),
-        staging.chain.get(0).id(),
+        staging.chain.getFirst().id(),
         Request.newBuilder().setStageBytes(body).build(),
         staging.payload,
         reply -> session.run(() -> onReply(staging, sentNs, reply)));
@@ -174,7 +174,7 @@ final class Relays {
     if (staging.state() != State.SENT) {
       return;
     }
-    String obstacle = StagedWrite.obstacle(staging.chain.get(0).id(), reply);
+    String obstacle = StagedWrite.obstacle(staging.chain.getFirst().id(), reply);
     if (!obstacle.isEmpty()) {
       onFailed(staging, obstacle);
       return;
@@ -219,7 +219,7 @@ final class Relays {
       watch(set);
     } else {
       RareBranch.RELAY_CRAWLS.reach();
-      onFailed(underWay(set).get(0), "it stands still, or is slower than direct copies");
+      onFailed(underWay(set).getFirst(), "it stands still, or is slower than direct copies");
     }
   }
 
@@ -230,7 +230,7 @@ final class Relays {
   private boolean waitsForOthers(long set) {
     SetView view = members.configs().view(set);
     List<Staging> waiting = underWay(set);
-    return waiting.get(0).chain.stream().anyMatch(member -> members.isBusy(view, member.id()))
+    return waiting.getFirst().chain.stream().anyMatch(member -> members.isBusy(view, member.id()))
         || (relay(set).places < StagedWrite.OF_MOUNT_MAX
             && waiting.stream().allMatch(each -> each.state() == State.QUEUED));
   }

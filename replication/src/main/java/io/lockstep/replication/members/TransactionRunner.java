@@ -394,7 +394,7 @@ public final class TransactionRunner {
       return ErrorCode.OK;
     }
     return transaction.isPatient() && REFUSALS.containsAll(failures)
-        ? failures.get(0)
+        ? failures.getFirst()
         : ErrorCode.IO_ERROR;
   }
 

@@ -147,7 +147,7 @@ final class WriteBundler {
 
   private void send(Bundle bundle) {
     if (bundle.calls.size() == 1) {
-      sendAlone(bundle.route, bundle.calls.get(0));
+      sendAlone(bundle.route, bundle.calls.getFirst());
       return;
     }
     session.counters().add(Counters.Phase.BUNDLES);

@@ -36,7 +36,7 @@ record PagePlan(List<Range> certain, List<Range> doubtful) {
     List<Range> all = new ArrayList<>(certain);
     all.add(PageSize.pagesOf(bytes));
     List<Range> joined = without(Range.ALL, without(Range.ALL, all));
-    Range span = new Range(joined.get(0).offset(), joined.get(joined.size() - 1).end());
+    Range span = new Range(joined.getFirst().offset(), joined.getLast().end());
     return new PagePlan(joined.size() > RANGES_MAX ? List.of(span) : joined, doubtful);
   }
 

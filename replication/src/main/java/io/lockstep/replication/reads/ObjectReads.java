@@ -153,7 +153,7 @@ public final class ObjectReads {
         new ReadRunner(
             session,
             members,
-            new FileId(inodes.get(0), set),
+            new FileId(inodes.getFirst(), set),
             context -> {
               ReadObjects.Builder bundle = ReadObjects.newBuilder();
               for (long inode : inodes) {

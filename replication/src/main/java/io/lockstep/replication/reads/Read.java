@@ -65,7 +65,7 @@ final class Read extends LockOp<Read.Bytes> {
       }
       byte[] fromMember = payload.toByteArray();
       for (Range gap : gaps) {
-        int from = (int) (gap.offset() - gaps.get(0).offset());
+        int from = (int) (gap.offset() - gaps.getFirst().offset());
         int count = (int) Math.max(0, Math.min(gap.length(), fromMember.length - from));
         if (count > 0) {
           System.arraycopy(fromMember, from, buffered, (int) (gap.offset() - offset), count);
@@ -104,8 +104,8 @@ final class Read extends LockOp<Read.Bytes> {
       end(new Bytes(offset, count, buffered, missing, Payload.EMPTY));
       return;
     }
-    long from = missing.get(0).offset();
-    long to = missing.get(missing.size() - 1).end();
+    long from = missing.getFirst().offset();
+    long to = missing.getLast().end();
     byte[] overlay = buffered;
     long stamp = source.buffer().resizes().stamp();
     boolean stored = from < source.buffer().receivedSize();

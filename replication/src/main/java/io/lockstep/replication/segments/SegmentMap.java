@@ -48,7 +48,7 @@ public final class SegmentMap {
           return found ? next.getValue() : null;
         }
       }
-      fetch(mine, unknown.get(0).offset());
+      fetch(mine, unknown.getFirst().offset());
     }
   }
 

@@ -209,7 +209,7 @@ final class WrittenSegments {
           new Gather<ErrorCode>(
                   1,
                   codes -> {
-                    if (!codes.get(0).isOk()) {
+                    if (!codes.getFirst().isOk()) {
                       segment.onUncleanEnd();
                     }
                     then.run();

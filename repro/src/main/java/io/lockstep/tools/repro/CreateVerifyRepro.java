@@ -15,7 +15,7 @@ import java.util.function.Consumer;
  * storage daemon runs all the time. Confined to its caller.
  */
 public final class CreateVerifyRepro {
-  private static final String DAEMON = ClusterDirectory.STORAGES.get(0);
+  private static final String DAEMON = ClusterDirectory.STORAGES.getFirst();
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
   /** One lost replica shows the bug; some more show that it is no accident. */

@@ -59,7 +59,7 @@ final class ScratchMasters implements AutoCloseable {
     for (int i = 2; i <= MASTERS; i++) {
       startMaster(ClusterDirectory.master(i), SnapshotVariant.LOCKSTEP);
     }
-    String storage = ClusterDirectory.STORAGES.get(0);
+    String storage = ClusterDirectory.STORAGES.getFirst();
     cluster.startStorage(storage, String.join(",", addresses));
     for (int i = 2; i <= MASTERS; i++) {
       cluster.awaitReady(ClusterDirectory.master(i), ScratchDirectory.READY_NS);
@@ -89,7 +89,7 @@ final class ScratchMasters implements AutoCloseable {
                 "--port=" + addresses.get(index).split(":")[1],
                 "--secret-file=" + directory.secretFile()));
     if (index > 0) {
-      words.add("--join=" + addresses.get(0));
+      words.add("--join=" + addresses.getFirst());
     }
     cluster.start(role, words);
   }

@@ -147,7 +147,7 @@ public final class StormRepro {
     ClusterDirectory directory = scratch.files();
     scratch.cluster().startMaster(directory.masterPort().choose(ClusterDirectory.HOST));
     String master = directory.masterAddress();
-    scratch.cluster().startStorage(ClusterDirectory.STORAGES.get(0), master);
+    scratch.cluster().startStorage(ClusterDirectory.STORAGES.getFirst(), master);
     scratch.cluster().awaitReady(ClusterDirectory.MASTER, ScratchDirectory.READY_NS);
     List<String> names = new ArrayList<>();
     try (AdminConnection connection =
@@ -162,9 +162,9 @@ public final class StormRepro {
   private void storm(ScratchMounts host, List<StormVolume> volumes)
       throws IOException, InterruptedException {
     // The first mount loads libraries and starts threads that the process keeps.
-    volumes.get(0).mount();
-    volumes.get(0).warmUp();
-    volumes.get(0).unmount(StormOrder.STOP);
+    volumes.getFirst().mount();
+    volumes.getFirst().warmUp();
+    volumes.getFirst().unmount(StormOrder.STOP);
     host.ask(ALL, StormOrder.BEGIN);
     for (StormVolume volume : volumes) {
       volume.mount();

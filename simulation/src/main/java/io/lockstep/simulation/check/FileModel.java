@@ -171,7 +171,7 @@ public final class FileModel {
 
   /** The latest change has succeeded, at this offset. */
   public void onDone(int offset, Promise promise) {
-    Change change = unconfirmed.remove(unconfirmed.size() - 1);
+    Change change = unconfirmed.removeLast();
     if (change.kind == Kind.APPEND) {
       onSize(offset);
     }

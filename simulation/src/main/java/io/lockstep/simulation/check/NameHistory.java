@@ -284,7 +284,7 @@ public final class NameHistory {
             new Violation(name, "at the end it is in " + places.size() + " places: " + places));
       } else if (token != null) {
         long atNs = RegisterHistory.NEVER - 1;
-        token.register.read(token.number(places.get(0)), atNs - 1, atNs);
+        token.register.read(token.number(places.getFirst()), atNs - 1, atNs);
       }
     });
   }

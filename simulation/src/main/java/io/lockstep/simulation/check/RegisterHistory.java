@@ -97,7 +97,7 @@ public final class RegisterHistory {
   /** Null if linearizable; else what is wrong, in words, with the values in it. */
   public String problem() {
     if (!broken.isEmpty()) {
-      return broken.get(0);
+      return broken.getFirst();
     }
     int count = 0;
     for (int slot = 0; slot < slots; slot++) {

@@ -179,7 +179,7 @@ public final class MasterNodes {
 
   /** Restores the only master from a backup that was taken at this entry of its log. */
   public void restore(long index, Restoring restoring) {
-    nodes.get(0).restore(index, restoring);
+    nodes.getFirst().restore(index, restoring);
     newest = null;
     lastSeen.clear();
     configsIndex = 0;
@@ -189,7 +189,7 @@ public final class MasterNodes {
   public Runnable backUp() {
     ModelRaft.Disk backup = leader().backUp();
     // The hosts differ by minutes. A restore by a clock behind the last one would need --above.
-    SimHost clock = nodes.get(0).host();
+    SimHost clock = nodes.getFirst().host();
     long takenNs = clock.wallTimeNs();
     return () -> {
       Restoring restoring = new Restoring(takenNs, clock.wallTimeNs());
@@ -205,7 +205,7 @@ public final class MasterNodes {
   public void restoreFrom(MasterNode source) {
     ModelRaft.Disk directory = source.image().disk;
     // One clock for all restores: those of the hosts differ by minutes.
-    long nowNs = nodes.get(0).host().wallTimeNs();
+    long nowNs = nodes.getFirst().host().wallTimeNs();
     Restoring restoring = new Restoring(nowNs, nowNs);
     nodes.forEach(node -> node.restore(directory, restoring));
   }

@@ -38,7 +38,7 @@ public record SetBlackout(MasterNodes masters, Set<Long> sets) implements Blacko
             .getSegments()
             .getSegmentsList();
     return page.stream().anyMatch(segment -> sets.contains(segment.getSet()))
-        || (!page.isEmpty() && hitsSegment(file, page.get(page.size() - 1).getOffset() + 1));
+        || (!page.isEmpty() && hitsSegment(file, page.getLast().getOffset() + 1));
   }
 
   private Reply query(Request.Builder request) {

@@ -81,7 +81,7 @@ final class BusyRestores {
     Check.that(nameless.isEmpty(), "a restore has lost the inodes %s", nameless);
     LostFileCheck.requireWhole(masters, work.written());
     mount();
-    work.useAll(cluster.mounts().get(0));
+    work.useAll(cluster.mounts().getFirst());
     cluster.await("all files to be read", END_SECONDS, work::isIdle);
     stage.rest();
   }

@@ -55,12 +55,12 @@ final class OldLogDrill {
     List<MasterNode> current = shuffled(masters.nodes());
     Map<MasterNode, MasterNode.Image> images = new LinkedHashMap<>();
     do {
-      MasterNode node = current.remove(0);
+      MasterNode node = current.removeFirst();
       images.put(node, node.image());
       write();
     } while (!current.isEmpty() && random.nextInt(3) == 0);
     if (!current.isEmpty() && random.nextBoolean()) {
-      current.remove(0).host().crash();
+      current.removeFirst().host().crash();
     }
     if (random.nextBoolean()) {
       restartLeader();
@@ -93,7 +93,7 @@ final class OldLogDrill {
         && !(masters.isLeading()
             && masters.nodes().stream()
                 .allMatch(node -> node.covers(truth) && node.host().isUp()))) {
-      MasterNode source = (current.isEmpty() ? shuffled(masters.nodes()) : current).get(0);
+      MasterNode source = (current.isEmpty() ? shuffled(masters.nodes()) : current).getFirst();
       cluster.time().note("operator", "restores from " + source.host().name());
       masters.restoreFrom(source);
     }
@@ -142,7 +142,7 @@ final class OldLogDrill {
 
   private void write() {
     cluster.await("a leader", END_SECONDS, masters::isLeading);
-    MountNode mount = cluster.mounts().get(0);
+    MountNode mount = cluster.mounts().getFirst();
     mount.start();
     cluster.await("a mount", END_SECONDS, mount::isMounted);
     mount

@@ -69,7 +69,7 @@ final class SyncedBlocks {
   /** Each block but the first is a segment. A hole in the first one may end the file. */
   void onLossAccepted() {
     lossSinceWrite = true;
-    givenUp.set(possible.get(0).contains(HOLE) ? 0 : 1, COUNT);
+    givenUp.set(possible.getFirst().contains(HOLE) ? 0 : 1, COUNT);
   }
 
   private void put(int block, int value, boolean synced) {

@@ -123,7 +123,7 @@ public final class Explorer<W extends World<W>> {
   private List<World.Step> trace(int node) {
     List<Integer> way = new ArrayList<>();
     for (int at = node; parents[at] >= 0; at = parents[at]) {
-      way.add(0, events[at]);
+      way.addFirst(events[at]);
     }
     List<World.Step> steps = new ArrayList<>();
     W world = first;

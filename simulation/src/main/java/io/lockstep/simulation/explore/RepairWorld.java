@@ -181,7 +181,7 @@ final class RepairWorld implements World<RepairWorld>, RepairMember.Surroundings
     IntStream.range(0, bounds.members)
         .forEach(id -> members.add(new RepairMember(this, id, content)));
     if (bounds.healing) {
-      become(members.get(0), MemberMode.WO);
+      become(members.getFirst(), MemberMode.WO);
     }
   }
 

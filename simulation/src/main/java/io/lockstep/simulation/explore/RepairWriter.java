@@ -58,7 +58,7 @@ final class RepairWriter implements Cloneable {
   }
 
   private String content() {
-    return contents.get(contents.size() - 1);
+    return contents.getLast();
   }
 
   /** What the next change may leave: an overwrite, and an append or a truncation. */

@@ -207,7 +207,7 @@ final class SizeMaster {
   }
 
   private void logLength() {
-    SizeMember source = scene.members.get(0);
+    SizeMember source = scene.members.getFirst();
     int length = source.bytes().length();
     if (scene.rules.logsSettledSize(scene.isDirty(), size, length)) {
       Token writer =

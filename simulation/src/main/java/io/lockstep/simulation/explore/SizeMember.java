@@ -33,7 +33,7 @@ record SizeMember(
   }
 
   String bytes() {
-    return versions.get(versions.size() - 1);
+    return versions.getLast();
   }
 
   boolean isDirty() {

@@ -174,7 +174,9 @@ final class SizeWorld implements World<SizeWorld> {
     }
     if (scene.violations.isEmpty()) {
       scene.promise =
-          scene.isDirty() ? scene.promise.onRead(copies.get(0)) : SizePromise.synced(copies.get(0));
+          scene.isDirty()
+              ? scene.promise.onRead(copies.getFirst())
+              : SizePromise.synced(copies.getFirst());
     }
   }
 

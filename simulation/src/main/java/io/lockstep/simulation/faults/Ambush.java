@@ -168,7 +168,7 @@ final class Ambush implements SimNetwork.Stalls {
 
   private void writeDuringHeal() {
     // Long enough that the work ends, and its dirty marks are cleared.
-    blows.stop(victims.get(0), betweenNs(6, 9));
+    blows.stop(victims.getFirst(), betweenNs(6, 9));
     at(
         BodyCase.STAT_OBJECT,
         (from, to) -> {
@@ -189,9 +189,9 @@ final class Ambush implements SimNetwork.Stalls {
 
   private void restartSource() {
     if (random.nextBoolean()) {
-      blows.failSyncs(victims.get(0), betweenNs(3, 12));
+      blows.failSyncs(victims.getFirst(), betweenNs(3, 12));
     } else {
-      faults.later(betweenNs(0, 0.5), () -> blows.stop(victims.get(0), betweenNs(0, 0.3)));
+      faults.later(betweenNs(0, 0.5), () -> blows.stop(victims.getFirst(), betweenNs(0, 0.3)));
     }
     at(
         random.nextBoolean() ? BodyCase.STAT_OBJECT : BodyCase.HASH_OBJECT,
@@ -211,7 +211,7 @@ final class Ambush implements SimNetwork.Stalls {
   /** Without mounts, no further write or sync makes the returning member miss anything. */
   private void breakSources() {
     blows.killMounts();
-    blows.stop(victims.get(0), betweenNs(0, 0.5));
+    blows.stop(victims.getFirst(), betweenNs(0, 0.5));
     blows.breakFiles(victims.subList(1, victims.size()), betweenNs(2, 6));
   }
 

@@ -37,7 +37,7 @@ public final class FaultRounds implements Part {
 
   /** Those of the round that has begun last. */
   public Faults current() {
-    return rounds.get(rounds.size() - 1);
+    return rounds.getLast();
   }
 
   @Override

@@ -261,7 +261,7 @@ public final class Faults implements AimedFaults.Outages {
   }
 
   private <T> T pick(List<T> all) {
-    return all.size() == 1 ? all.get(0) : all.get(random.nextInt(all.size()));
+    return all.size() == 1 ? all.getFirst() : all.get(random.nextInt(all.size()));
   }
 
   private long uptoNs(double seconds) {

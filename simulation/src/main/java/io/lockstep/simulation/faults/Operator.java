@@ -199,7 +199,7 @@ public final class Operator {
 
   /** Always of the first daemon, so that the others have room for all replicas. */
   private Request.Builder drainOrCancel() {
-    ByteString daemon = Convert.message(cluster.storages().get(0).id());
+    ByteString daemon = Convert.message(cluster.storages().getFirst().id());
     Request.Builder request = Request.newBuilder();
     return random.nextInt(3) == 0
         ? request.setConfigureDaemon(ConfigureDaemon.newBuilder().setDaemon(daemon).setStay(true))

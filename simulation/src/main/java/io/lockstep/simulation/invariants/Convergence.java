@@ -236,12 +236,12 @@ public final class Convergence {
                 + java.util.HexFormat.of()
                     .formatHex(hashed.getHashObject().getMixedCrcs().toByteArray()));
       }
-      if (node == members.get(0)) {
+      if (node == members.getFirst()) {
         first.putAll(found);
       } else if (!first.equals(found)) {
         problems.add(
             "replicas differ: "
-                + members.get(0).host().name()
+                + members.getFirst().host().name()
                 + " has "
                 + first
                 + ", "
@@ -264,7 +264,7 @@ public final class Convergence {
       if (page.getEnd() || page.getRowsCount() == 0) {
         return files;
       }
-      list.setCursor(files.get(files.size() - 1).getAttributes().getInode());
+      list.setCursor(files.getLast().getAttributes().getInode());
     }
   }
 
@@ -278,7 +278,7 @@ public final class Convergence {
       if (page.getEnd() || page.getObjectsCount() == 0) {
         return objects;
       }
-      list.setCursor(objects.get(objects.size() - 1).getInode());
+      list.setCursor(objects.getLast().getInode());
     }
   }
 

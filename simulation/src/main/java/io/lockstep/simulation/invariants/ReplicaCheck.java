@@ -55,7 +55,7 @@ public final class ReplicaCheck implements Part {
    */
   private boolean fetchesCopies(SetConfig set) {
     List<StorageNode> members = run.cluster().inStep(set);
-    return MarkRows.objects(members.get(0))
+    return MarkRows.objects(members.getFirst())
         .filter(key -> key.set() == set.set())
         .map(key ->
             members.stream()

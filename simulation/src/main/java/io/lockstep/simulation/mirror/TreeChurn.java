@@ -78,7 +78,7 @@ public final class TreeChurn {
   /** The root if there is none of this type. */
   private Entry any(FileType type) {
     List<Entry> fitting = entries.stream().filter(each -> each.inode.getType() == type).toList();
-    return fitting.isEmpty() ? entries.get(0) : pick(fitting);
+    return fitting.isEmpty() ? entries.getFirst() : pick(fitting);
   }
 
   private void changeOne() throws Outcome {

@@ -128,9 +128,9 @@ record Edit(Kind kind, int offset, int length, byte value, boolean sync) {
             + ":\n    found "
             + FileModel.describe(found)
             + "\n    first "
-            + FileModel.describe(states.get(0))
+            + FileModel.describe(states.getFirst())
             + "\n    last  "
-            + FileModel.describe(states.get(states.size() - 1)));
+            + FileModel.describe(states.getLast()));
   }
 
   private static boolean explains(List<byte[]> states, int at, byte found) {

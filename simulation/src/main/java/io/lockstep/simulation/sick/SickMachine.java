@@ -162,7 +162,7 @@ public final class SickMachine implements Part {
             ? cluster.masters().leader()
             : run.chance().pick("sick master", cluster.masters().nodes());
     cluster.time().note(master.host().name(), "is on the sick machine");
-    List<SimHost> machine = List.of(master.host(), sick.host(), cluster.mounts().get(0).host());
+    List<SimHost> machine = List.of(master.host(), sick.host(), cluster.mounts().getFirst().host());
     List<SimHost> others = new ArrayList<>(List.of(cluster.people()));
     cluster.masters().nodes().forEach(node -> others.add(node.host()));
     cluster.storages().forEach(node -> others.add(node.host()));

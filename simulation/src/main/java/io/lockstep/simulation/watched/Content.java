@@ -39,7 +39,7 @@ final class Content {
 
   /** Whether a file that went through these states has had a size in this closed range. */
   static boolean allowsSize(List<Content> states, long min, long max) {
-    int before = states.get(0).size();
+    int before = states.getFirst().size();
     for (Content state : states) {
       if (min <= state.size() && (state.gradual ? before : state.size()) <= max) {
         return true;

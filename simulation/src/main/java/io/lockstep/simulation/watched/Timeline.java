@@ -18,7 +18,7 @@ final class Timeline<T> extends Fact {
   }
 
   T newest() {
-    return values.get(values.size() - 1);
+    return values.getLast();
   }
 
   void begin(T next) {

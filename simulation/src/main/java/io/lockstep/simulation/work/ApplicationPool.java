@@ -141,7 +141,7 @@ public final class ApplicationPool implements Part {
   }
 
   private void runToEnd(String what, long seconds, Task task) {
-    MountNode mount = cluster.mounts().get(0);
+    MountNode mount = cluster.mounts().getFirst();
     boolean wasDown = !mount.host().isUp();
     if (wasDown) {
       mount.start();

@@ -204,7 +204,7 @@ public final class DescriptorWork implements Application.Work {
       }
     }
     if (descriptors().size() > DESCRIPTORS_MAX) {
-      calls.close(descriptors().get(0));
+      calls.close(descriptors().getFirst());
     }
   }
 

@@ -33,7 +33,7 @@ final class NameWork implements Application.Work {
       for (int token = 0; token < places.size(); token++) {
         List<String> found = places.get(token).stream().filter(image::has).toList();
         image.require(found.size() == 1, "token" + token, "has the names " + found);
-        names.cut(image.reader(), "token" + token, found.get(0), image.cutNs());
+        names.cut(image.reader(), "token" + token, found.getFirst(), image.cutNs());
       }
       byte[] target = image.bytes(TARGET);
       names.read(

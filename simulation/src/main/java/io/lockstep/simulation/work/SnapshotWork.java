@@ -274,7 +274,7 @@ public final class SnapshotWork implements Application.Work {
       app.vfs().directories().release(handle);
     }
     require(numbers.size() == 1, "the third file has the names " + numbers + " in a snapshot");
-    return numbers.get(0);
+    return numbers.getFirst();
   }
 
   private void delete() {

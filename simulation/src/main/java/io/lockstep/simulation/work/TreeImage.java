@@ -68,7 +68,7 @@ public record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
         "the sessions of killed mounts to end",
         20,
         () -> cluster.masters().catalogue(Catalogue::sessions).isEmpty());
-    MountNode mount = cluster.mounts().get(0);
+    MountNode mount = cluster.mounts().getFirst();
     mount.start(volume);
     cluster.await("a mount of " + volume, 60, mount::isMounted);
     TreeImage image = new TreeImage(new TreeMap<>(), new TreeMap<>());

@@ -402,7 +402,7 @@ public final class Healer {
       pageFailed = true;
     } else if (!end) {
       // That member may have more objects beyond this page, so the window ends here.
-      long last = page.get(page.size() - 1).inode();
+      long last = page.getLast().inode();
       windowEnd = moreToList ? minUnsigned(windowEnd, last) : last;
       moreToList = true;
     }
@@ -435,7 +435,7 @@ public final class Healer {
 
   /** Whether a page ends after the cursor, as every correct page does. */
   private boolean advances(List<Found> page) {
-    return !page.isEmpty() && Long.compareUnsigned(page.get(page.size() - 1).inode(), cursor) > 0;
+    return !page.isEmpty() && Long.compareUnsigned(page.getLast().inode(), cursor) > 0;
   }
 
   private static long minUnsigned(long a, long b) {

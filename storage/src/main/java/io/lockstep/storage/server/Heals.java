@@ -67,7 +67,7 @@ final class Heals {
           view.mode());
       return;
     }
-    boolean all = context.disks().get(0).healRules().comparesAll(replicas.isWhole(set));
+    boolean all = context.disks().getFirst().healRules().comparesAll(replicas.isWhole(set));
     long compared = all ? replicas.compared(set) : Healer.ALL;
     if (all) {
       replicas.onRebuild(replica);

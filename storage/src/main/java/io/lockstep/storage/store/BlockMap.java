@@ -196,7 +196,7 @@ final class BlockMap {
   /** The first group from this one on that may have a row. Does not look from {@code end} on. */
   private int nextRow(int group, int end) throws IOException {
     List<byte[]> stored = db.keys(DbKeys.ofMap(key, group), DbKeys.ofMap(key, end), 1);
-    int next = stored.isEmpty() ? NO_GROUP : DbKeys.group(stored.get(0));
+    int next = stored.isEmpty() ? NO_GROUP : DbKeys.group(stored.getFirst());
     for (Changes changes : unstored) {
       Integer changed = changes.groups.ceilingKey(group);
       next = changed == null ? next : Math.min(next, changed);

@@ -95,7 +95,7 @@ public final class BlockPlaces {
     }
     try {
       List<Run> runs = map.runs(from, to, LOOKS_MAX);
-      long reached = runs.get(runs.size() - 1).to();
+      long reached = runs.getLast().to();
       return new Frozen(
           map.family(),
           runs.stream().filter(run -> run.layer() != map.head()).toList(),

@@ -32,13 +32,14 @@ record FreedBlock(ObjectKey key, ObjectFiles files) {
   /** Whether a file ends in this block, so that a repair has to free it. */
   boolean endsAFile(long block) throws IOException {
     List<FilePart> parts = parts(block);
-    return !parts.isEmpty() && Files.size(parts.get(0).file()) < (block + 1) * BLOCK;
+    return !parts.isEmpty() && Files.size(parts.getFirst().file()) < (block + 1) * BLOCK;
   }
 
   /** Durable on return. */
   void keep(long block, ByteBuffer whole) throws IOException {
     ByteBuffer row = ByteBuffer.allocate(HEADER_BYTES + BLOCK).putLong(block);
-    row.put((byte) (files.isFrozen(parts(block).get(0)) ? 1 : 0)).put(whole.duplicate().clear());
+    row.put((byte) (files.isFrozen(parts(block).getFirst()) ? 1 : 0))
+        .put(whole.duplicate().clear());
     try (DbBatch batch = db().batch()) {
       batch.rows().put(DbKeys.ofObject(DbKeys.FREED, key), Checksummed.seal(row.array()));
       batch.requireSync();

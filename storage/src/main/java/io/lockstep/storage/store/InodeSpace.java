@@ -73,7 +73,7 @@ public final class InodeSpace {
   /** Names a filesystem by the running kernel and its device there. Copied images share a UUID. */
   public static String disk(Path directory) {
     try {
-      return Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0)
+      return Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).getFirst()
           + "/"
           + Files.getAttribute(directory, "unix:dev");
     } catch (IOException e) {

@@ -161,7 +161,7 @@ public final class LinkedLayers {
       for (int i = 0; i < sets.size() && sets.size() > 1; i++) {
         parts
             .computeIfAbsent(sets.get(i), set -> new TreeMap<>())
-            .merge(sets.get(0), layer.bytes, Long::sum);
+            .merge(sets.getFirst(), layer.bytes, Long::sum);
       }
     }
     Map<Long, Common> largest = new HashMap<>();

@@ -194,7 +194,7 @@ public final class OccupiedBlocks {
   }
 
   private static Range span(RangeSet blocks) {
-    return new Range(blocks.ranges().get(0).offset(), blocks.end());
+    return new Range(blocks.ranges().getFirst().offset(), blocks.end());
   }
 
   private static Consumer<Range> into(RangeSet found, RangeSet wanted) {

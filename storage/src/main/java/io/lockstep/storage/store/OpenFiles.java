@@ -66,7 +66,7 @@ public final class OpenFiles {
   void onOpened(ObjectBacking object) {
     recent.add(object);
     while (recent.size() > recentMax) {
-      ObjectBacking oldest = recent.iterator().next();
+      ObjectBacking oldest = recent.getFirst();
       recent.remove(oldest);
       unsynced.add(oldest);
       maybeClose(oldest);

@@ -50,7 +50,7 @@ public final class Prefetch implements Runnable {
     this.parts = parts;
     this.folios =
         PageCache.folios(
-            new Range(parts.get(0).bytes().offset(), parts.get(parts.size() - 1).bytes().end()));
+            new Range(parts.getFirst().bytes().offset(), parts.getLast().bytes().end()));
     this.withRows = withRows;
   }
 
@@ -199,7 +199,7 @@ public final class Prefetch implements Runnable {
         bad.add(block, !replaced && object.files().uses(block), object.files().isFrozen(block));
       }
       bad.keep(nowNs, nowNs - beginNs);
-      object.report(new BadSector(unreadable.get(0).firstBlock()));
+      object.report(new BadSector(unreadable.getFirst().firstBlock()));
     } catch (IOException | Outcome e) {
       // The read itself cannot load the object either, and reports that.
     }

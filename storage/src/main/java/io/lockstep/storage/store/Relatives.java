@@ -28,7 +28,7 @@ public final class Relatives {
   public static long eldest(ReplicaDb db, ObjectKey key) throws IOException {
     BlockMap map = BlockMap.load(db, key);
     List<ObjectKey> first = map == null ? List.of() : db.relatives(map.family(), 1);
-    return first.isEmpty() ? 0 : first.get(0).inode();
+    return first.isEmpty() ? 0 : first.getFirst().inode();
   }
 
   /**
@@ -42,7 +42,7 @@ public final class Relatives {
       boolean lower = Long.compareUnsigned(other.set(), key.set()) < 0;
       List<ObjectKey> first = layers.db().relatives(lower ? other : map.family(), 1);
       if (!first.isEmpty()) {
-        return first.get(0).inode();
+        return first.getFirst().inode();
       }
     }
     return 0;

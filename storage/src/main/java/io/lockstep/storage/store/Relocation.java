@@ -145,9 +145,9 @@ public final class Relocation {
     try {
       NavigableMap<Long, ByteBuffer> parts = new TreeMap<>();
       groups.forEach(group -> addParts(group, parts));
-      Group last = groups.get(groups.size() - 1);
+      Group last = groups.getLast();
       long end = last.first * BLOCK + last.bytes.sizeBytes();
-      target.append(new Range(groups.get(0).first * BLOCK, end), parts);
+      target.append(new Range(groups.getFirst().first * BLOCK, end), parts);
       writtenBytes = parts.values().stream().mapToLong(ByteBuffer::remaining).sum();
     } finally {
       groups.forEach(group -> group.bytes.release());

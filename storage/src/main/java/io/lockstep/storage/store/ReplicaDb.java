@@ -217,7 +217,7 @@ public final class ReplicaDb implements AutoCloseable {
       if (above.isEmpty()) {
         limit = middle;
       } else {
-        found = DbKeys.inode(above.get(0));
+        found = DbKeys.inode(above.getFirst());
       }
     }
     return found;

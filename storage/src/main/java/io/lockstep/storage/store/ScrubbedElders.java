@@ -48,7 +48,7 @@ public record ScrubbedElders(long from) {
             .toList();
     return elders.isEmpty()
         ? elders
-        : Stream.of(elders.get(0), elders.get(elders.size() - 1)).distinct().toList();
+        : Stream.of(elders.getFirst(), elders.getLast()).distinct().toList();
   }
 
   private static void addShared(StoredObject object, ObjectKey elder, Range step, RangeSet read)

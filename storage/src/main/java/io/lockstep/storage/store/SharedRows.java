@@ -214,7 +214,7 @@ final class SharedRows implements RowStore {
     byte[] end = DbKeys.behindObject(kind, origin);
     List<byte[]> next = versions.keys(DbKeys.ofGroup(kind, origin, 0), end, 1);
     while (!next.isEmpty()) {
-      int group = PageId.of(kind, DbKeys.group(next.get(0))).first();
+      int group = PageId.of(kind, DbKeys.group(next.getFirst())).first();
       for (int i = 0; i < PAGES_PER_SEEK; i++, group += RowPage.ROWS) {
         pages.put(new PageId(kind, group), page);
       }

@@ -229,7 +229,7 @@ final class SparingFile implements ObjectBytes {
     if (parts.stream().noneMatch(files::isFrozen)) {
       return false;
     }
-    FilePart part = parts.get(0);
+    FilePart part = parts.getFirst();
     boolean written = false;
     try (FileChannel layer = FileChannel.open(part.file(), StandardOpenOption.WRITE)) {
       Range bytes = part.bytes().narrowedTo(0, layer.size());

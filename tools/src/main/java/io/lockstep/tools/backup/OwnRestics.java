@@ -122,7 +122,7 @@ final class OwnRestics {
   }
 
   static String host() throws IOException {
-    return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0);
+    return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).getFirst();
   }
 
   private static String namespace() throws IOException {
@@ -130,7 +130,7 @@ final class OwnRestics {
   }
 
   private static long bootMs() throws IOException {
-    String uptime = Files.readAllLines(Path.of("/proc/uptime")).get(0);
+    String uptime = Files.readAllLines(Path.of("/proc/uptime")).getFirst();
     return System.currentTimeMillis() - 1000 * Long.parseLong(uptime.replaceFirst("\\D.*", ""));
   }
 }

@@ -128,7 +128,7 @@ public final class Repository {
     if (summaries.isEmpty()) {
       throw UserError.failed("restic backup has ended without a backup");
     }
-    return summaries.get(0);
+    return summaries.getFirst();
   }
 
   boolean keepsBinaryLinks() {

@@ -161,7 +161,7 @@ final class Restic {
   }
 
   void run(Call call) throws UserError, IOException {
-    check(call.words.get(0), runInTurn(call));
+    check(call.words.getFirst(), runInTurn(call));
   }
 
   /** Removes {@link StaleLocks} if they are in the way, and waits for other locks. */

@@ -80,6 +80,6 @@ public record StoredBackup(
           "several volumes named \"%s\" have backups here: choose one from lockstep backup list, with --backup ID",
           volume);
     }
-    return found.get(found.size() - 1);
+    return found.getLast();
   }
 }

@@ -158,7 +158,7 @@ public final class ScrubRun {
       if (rows.isEmpty()) {
         return Optional.empty();
       }
-      ScrubRow row = rows.get(0);
+      ScrubRow row = rows.getFirst();
       boolean ended = row.getFinished() > before.getFinished() || !row.getRunning();
       if (ended) {
         boolean read = row.getFinished() > before.getFinished();

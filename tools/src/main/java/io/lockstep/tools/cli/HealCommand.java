@@ -111,7 +111,7 @@ final class HealCommand extends CommandGroup {
               ? view.members().stream().map(List::of).toList()
               : RepairViews.alike(view.members());
       for (List<MemberView> alike : lines) {
-        MemberView member = alike.get(0);
+        MemberView member = alike.getFirst();
         long daemons = alike.stream().map(MemberView::name).distinct().count();
         table.row(
             wide.cells(

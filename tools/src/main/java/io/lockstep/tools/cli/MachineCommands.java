@@ -95,7 +95,7 @@ final class MachineCommands {
             found.top());
       }
       if (directory == null && known.size() == 1) {
-        return known.get(0);
+        return known.getFirst();
       }
       throw UserError.failed(
           "%s is not the directory of this machine: give %s",

@@ -49,7 +49,7 @@ final class Misuse {
         || unmatched.getUnmatched().isEmpty()) {
       return e.getMessage();
     }
-    String word = unmatched.getUnmatched().get(0);
+    String word = unmatched.getUnmatched().getFirst();
     if (word.startsWith("-")) {
       List<String> options =
           command.getCommandSpec().options().stream()

@@ -129,7 +129,7 @@ final class QuickstartCommand implements Callable<Integer> {
 
   private static void nextThings(
       PrintWriter out, List<LocalProcesses.Row> rows, ClusterDirectory directory) {
-    String mount = rows.get(rows.size() - 1).address();
+    String mount = rows.getLast().address();
     String lockstep = Shell.quote(System.getenv().getOrDefault("LOCKSTEP_HOME", ".") + "/lockstep");
     boolean usual = directory.top().equals(ClusterDirectory.state().resolve("quickstart"));
     String at = usual ? "" : " --dir " + Shell.quote(directory.top());

@@ -151,7 +151,7 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
           all.getSnapshotsList().stream()
               .filter(row -> row.getEverySeconds() == seconds && row.getState().equals("READY"))
               .toList();
-      long newestMs = made.isEmpty() ? 0 : made.get(made.size() - 1).getCreatedMs();
+      long newestMs = made.isEmpty() ? 0 : made.getLast().getCreatedMs();
       views.add(
           new View(seconds, schedule.getKeep(), made.size(), newestMs, schedule.getMakeRoom()));
       String newest = made.isEmpty() ? "-" : Words.time(newestMs);

@@ -125,7 +125,7 @@ final class StorageAdmin {
               .map(row -> Words.name(row.getName(), row.getDaemon()))
               .collect(Collectors.joining(", ")));
     }
-    return found.get(0);
+    return found.getFirst();
   }
 
   /**
@@ -169,7 +169,7 @@ final class StorageAdmin {
         daemon.getDaemon(),
         moves -> {
           String line =
-              RepairViews.progress(moves.get(0))
+              RepairViews.progress(moves.getFirst())
                   + (moves.size() > 1 ? "; " + (moves.size() - 1) + " more" : "");
           if (shown) {
             // Back to the beginning of the line, and clear it.

@@ -106,7 +106,7 @@ final class UmountCommand implements Callable<Integer> {
       throw UserError.failed(
           "the killed mount of process %d is freed, but %s has another mount now, which stays; to"
               + " end that one, too, repeat this command",
-          freed.get(0).pid(), mount.directory());
+          freed.getFirst().pid(), mount.directory());
     }
     return !freed.isEmpty();
   }

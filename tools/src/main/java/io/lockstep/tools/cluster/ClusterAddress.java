@@ -117,7 +117,7 @@ public record ClusterAddress(List<String> masters, Path secretFile) {
   private static Optional<ClusterDirectory> latestOrStopped() throws IOException {
     List<ClusterDirectory> machines = ClusterDirectory.machines();
     return ClusterDirectory.latest()
-        .or(() -> machines.size() == 1 ? Optional.of(machines.get(0)) : Optional.empty())
+        .or(() -> machines.size() == 1 ? Optional.of(machines.getFirst()) : Optional.empty())
         // Without its certificate, a machine is in no list, and its owner needs to hear that.
         .or(() ->
             Optional.of(ClusterDirectory.usualMachine())

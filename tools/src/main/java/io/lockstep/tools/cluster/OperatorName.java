@@ -14,7 +14,7 @@ final class OperatorName {
   /** Asks no name server, which could delay each command. */
   private static String host() {
     try {
-      return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0);
+      return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).getFirst();
     } catch (IOException e) {
       return "unknown";
     }

@@ -106,7 +106,7 @@ public final class Rebuild {
         before = now;
         progress.accept(now);
       }
-      String waitsFor = now.get(0).getWaitsFor();
+      String waitsFor = now.getFirst().getWaitsFor();
       if (System.nanoTime() - changedNs >= (waitsFor.isEmpty() ? SILENCE_NS : WAIT_NS)) {
         throw UserError.failed(
             "%s; the master goes on when it can: lockstep heal status shows how far it is",

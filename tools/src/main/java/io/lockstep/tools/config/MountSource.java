@@ -41,7 +41,7 @@ public record MountSource(
           "\"%s\" names no volume: expected VOLUME[/DIRECTORY] or HOST[,HOST]:/VOLUME[/DIRECTORY]",
           text);
     }
-    String[] first = names.get(0).split("@", 2);
+    String[] first = names.getFirst().split("@", 2);
     String snapshot = first.length == 1 ? "" : first[1];
     if (first.length == 2 && snapshot.isEmpty()) {
       throw UserError.misuse("\"%s\" names no snapshot: expected VOLUME@SNAPSHOT", text);

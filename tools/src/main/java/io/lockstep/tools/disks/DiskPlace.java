@@ -35,8 +35,8 @@ public record DiskPlace(MountTable mounts) {
     if (above.isEmpty()) {
       return Optional.of("is on the root filesystem, so no disk is mounted there");
     }
-    return IN_MEMORY.contains(above.get(0).type())
-        ? Optional.of("is in memory (" + above.get(0).type() + "), so a reboot loses its data")
+    return IN_MEMORY.contains(above.getFirst().type())
+        ? Optional.of("is in memory (" + above.getFirst().type() + "), so a reboot loses its data")
         : Optional.empty();
   }
 

@@ -88,7 +88,7 @@ public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
         }
       }
     }
-    return disks.addOrResume(returning.withClasses(List.of(disk), status).get(0));
+    return disks.addOrResume(returning.withClasses(List.of(disk), status).getFirst());
   }
 
   /**

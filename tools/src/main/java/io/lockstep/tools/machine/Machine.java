@@ -200,7 +200,7 @@ public final class Machine {
       throw UserError.failed(
           "nothing was changed, because a new certificate would cut off the mount at %s;"
               + " next: lockstep cluster stop, this command again, and lockstep cluster start",
-          mounts.get(0).address());
+          mounts.getFirst().address());
     }
   }
 

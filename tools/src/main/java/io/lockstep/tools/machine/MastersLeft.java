@@ -44,7 +44,7 @@ public record MastersLeft(
   public String words() {
     String left =
         running.size() == 1
-            ? "only " + running.get(0) + " runs, and has the only current copy of the metadata"
+            ? "only " + running.getFirst() + " runs, and has the only current copy of the metadata"
             : running.size() + " masters run (" + String.join(", ", running) + ")";
     String silent =
         dead.isEmpty()

@@ -126,7 +126,7 @@ public final class MountPoint {
     }
     List<Long> servers = FuseServers.of(row.device(), elsewhere);
     if (!servers.isEmpty()) {
-      throw silent("of process " + servers.get(0));
+      throw silent("of process " + servers.getFirst());
     }
     if (MountRecord.naming(records, row).stream()
         .filter(mount -> Path.of(mount.address()).equals(directory))

@@ -73,6 +73,6 @@ final class MountRoot {
           String.join("/", source.directory()), source.volume());
     }
     Replies.orThrow(reply);
-    return found.isEmpty() ? root : found.get(found.size() - 1).getInode();
+    return found.isEmpty() ? root : found.getLast().getInode();
   }
 }

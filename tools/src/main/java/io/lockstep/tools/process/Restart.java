@@ -39,6 +39,6 @@ public final class Restart {
         .failImmediately()
         .searchDefault()
         .load()
-        .execvp(words.get(0), words.toArray(String[]::new));
+        .execvp(words.getFirst(), words.toArray(String[]::new));
   }
 }

@@ -338,6 +338,6 @@ public final class LocalCluster {
     }
     return lines.isEmpty()
         ? "it said nothing; its log is " + directory.logFile(role)
-        : lines.get(lines.size() - 1);
+        : lines.getLast();
   }
 }

@@ -54,7 +54,7 @@ public final class Stress {
 
   /** The file under load, in the first directory. */
   public Path file() {
-    return options.directories().get(0).resolve(name);
+    return options.directories().getFirst().resolve(name);
   }
 
   /** Creates the file, so that its name and inode are known before the load begins. */
@@ -65,7 +65,7 @@ public final class Stress {
         Files.delete(file());
         throw UserError.misuse(
             "%s does not show a file made in %s: are they mounts of one volume?",
-            directory, options.directories().get(0));
+            directory, options.directories().getFirst());
       }
     }
   }

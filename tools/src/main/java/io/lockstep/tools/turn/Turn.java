@@ -60,7 +60,7 @@ public record Turn(List<String> replace, String open, Map<String, String> waitin
             .thenComparing(
                 node -> fleet.machinesOn(node).stream().anyMatch(fleet.cluster()::leads)));
     if (!upgrades.isEmpty()) {
-      return new Turn(List.of(upgrades.get(0).name()), "", waiting);
+      return new Turn(List.of(upgrades.getFirst().name()), "", waiting);
     }
     for (PoolNode node : drains) {
       if (node.guard() == PoolNode.Guard.OPEN) {

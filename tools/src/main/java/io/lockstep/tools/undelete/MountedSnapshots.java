@@ -91,7 +91,7 @@ record MountedSnapshots(RawPath root) {
     }
     throw UserError.failed(
         "no snapshot has %s (the newest is %s); check the name, or look in %s",
-        path, all.get(0), root.child(DIRECTORY));
+        path, all.getFirst(), root.child(DIRECTORY));
   }
 
   private static List<Dated> allowed(List<Dated> all, String at, ZonedDateTime now)
@@ -127,7 +127,7 @@ record MountedSnapshots(RawPath root) {
       // A schedule may delete a snapshot at any moment.
       top.list(name ->
           FailedCall.succeeds(
-              () -> all.add(0, dated(top, name)), ErrorCodes.ENOENT(), ErrorCodes.ESTALE()));
+              () -> all.addFirst(dated(top, name)), ErrorCodes.ENOENT(), ErrorCodes.ESTALE()));
     } catch (FailedCall e) {
       e.expect(
           ErrorCodes.EOPNOTSUPP(), ErrorCodes.ENOENT(), ErrorCodes.ENOTDIR(), ErrorCodes.ENODATA());

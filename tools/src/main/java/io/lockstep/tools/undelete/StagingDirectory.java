@@ -89,7 +89,7 @@ final class StagingDirectory implements AutoCloseable {
       copy.copy(original, way.subList(1, way.size()), directory, copyName);
     } catch (FailedCall e) {
       String underRealName =
-          e.getMessage().replace(name + "/" + copyName, RawPath.text(way.get(0)));
+          e.getMessage().replace(name + "/" + copyName, RawPath.text(way.getFirst()));
       throw new FailedCall(e.errno(), "nothing was restored: " + underRealName);
     }
   }

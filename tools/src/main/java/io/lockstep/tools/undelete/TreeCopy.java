@@ -96,7 +96,7 @@ final class TreeCopy implements AutoCloseable {
   private void fill(HeldFile from, Statx status, List<String> only, HeldFile to)
       throws IOException {
     if (!only.isEmpty()) {
-      copyEntry(from, only.get(0), only.subList(1, only.size()), to);
+      copyEntry(from, only.getFirst(), only.subList(1, only.size()), to);
     } else if (status.type() == Statx.DIRECTORY) {
       from.list(entry -> copyEntry(from, entry, only, to));
     } else if (status.type() == Statx.REGULAR && status.sizeBytes() > 0) {

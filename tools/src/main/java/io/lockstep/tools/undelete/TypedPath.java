@@ -86,6 +86,6 @@ final class TypedPath {
       throw new IOException(
           "the paths differ only in bytes that are not UTF-8: choose another name for --to");
     }
-    return found.isEmpty() ? RawPath.raw(text) : found.get(0);
+    return found.isEmpty() ? RawPath.raw(text) : found.getFirst();
   }
 }

@@ -115,7 +115,7 @@ public final class Undelete {
   private static RawPath target(RawPath path, String to) throws IOException, UserError {
     RawPath followed = TypedPath.resolve(to, true);
     return to.endsWith("/") || type(followed) == Statx.DIRECTORY
-        ? followed.child(path.names().get(path.names().size() - 1))
+        ? followed.child(path.names().getLast())
         : TypedPath.resolve(to, false);
   }
 

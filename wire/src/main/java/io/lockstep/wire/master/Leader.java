@@ -39,7 +39,7 @@ public final class Leader {
   public Leader(List<String> addresses) {
     Check.that(!addresses.isEmpty(), "no master address is given");
     this.addresses = List.copyOf(addresses);
-    this.current = this.addresses.get(0);
+    this.current = this.addresses.getFirst();
   }
 
   /**

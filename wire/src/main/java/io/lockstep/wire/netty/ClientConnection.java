@@ -172,7 +172,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
             .channel(context.options.limits().transport().channel())
             .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, context.options.limits().connectMs())
             .handler(new ChannelInboundHandlerAdapter())
-            .connect(hosts.get(0), port);
+            .connect(hosts.getFirst(), port);
     channel = made.channel();
     made.addListener(done -> {
       // Netty calls this before it tells the handlers that the channel is active.

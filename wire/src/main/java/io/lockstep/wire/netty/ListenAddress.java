@@ -27,7 +27,7 @@ public final class ListenAddress {
         .filter(isOwn)
         .findFirst()
         .or(() -> all.stream().filter(InetAddress::isLoopbackAddress).findFirst())
-        .orElse(all.get(0));
+        .orElse(all.getFirst());
   }
 
   private static boolean isOwn(InetAddress address) {

@@ -85,7 +85,7 @@ final class Acl {
   /** The permission bits that it stands for. */
   int mode() {
     int last = entries.size() - 1;
-    return entries.get(0).rights << 6
+    return entries.getFirst().rights << 6
         | entries.get(last - 1).rights << 3
         | entries.get(last).rights;
   }

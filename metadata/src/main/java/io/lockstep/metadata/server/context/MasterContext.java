@@ -221,7 +221,7 @@ public final class MasterContext {
     }
     List<LogOperation.Builder> rest = operations.subList(1, operations.size());
     log(
-        operations.get(0),
+        operations.getFirst(),
         reply -> {
           if (Replies.isOk(reply)) {
             logAll(rest, then);

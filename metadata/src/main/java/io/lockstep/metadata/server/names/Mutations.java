@@ -224,7 +224,7 @@ public final class Mutations {
         return false;
       }
       first.add(responder);
-      surplus = first.size() > REPEATS_MAX ? first.remove(0) : null;
+      surplus = first.size() > REPEATS_MAX ? first.removeFirst() : null;
     } finally {
       lock.unlock();
     }

@@ -154,7 +154,7 @@ public final class Reaper {
       orphanCursor = 0;
       return;
     }
-    orphanCursor = orphans.get(orphans.size() - 1);
+    orphanCursor = orphans.getLast();
     Set<Long> unknown = openTable.unknownVolumes();
     List<Long> taken =
         orphans.stream()
@@ -268,7 +268,7 @@ public final class Reaper {
         deadFrom = 0;
         return;
       }
-      long set = next.get(0).getSet();
+      long set = next.getFirst().getSet();
       deadFrom = set + 1;
       SetConfig config = board.config(set);
       if (config != null && config.open() && !deleting.contains(set)) {

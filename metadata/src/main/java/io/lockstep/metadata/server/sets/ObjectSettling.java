@@ -292,7 +292,7 @@ final class ObjectSettling {
                 .thenComparingLong(member -> states.get(member.id()).getDirtyCycle())
                 .thenComparingLong(this::coveredResidues)
                 .thenComparingLong(member -> states.get(member.id()).getSize()))
-        .orElse(members.get(0));
+        .orElse(members.getFirst());
   }
 
   /**
@@ -387,7 +387,7 @@ final class ObjectSettling {
     }
     if (ports.nowNs() - advancedNs > PULL_CALLS * ports.times().memberCallNs()) {
       then.onEnded(
-          new Result(ErrorCode.TIMED_OUT, null, name(busy.get(0)) + " does not get further"));
+          new Result(ErrorCode.TIMED_OUT, null, name(busy.getFirst()) + " does not get further"));
     } else {
       then.onProgress(left.getMax());
       pull(source, busy, next);

@@ -75,7 +75,7 @@ final class SizeComparison {
     ListObjects.Builder list =
         ListObjects.newBuilder().setSet(set).setCursor(cursor).setEntriesMax(PAGE_ENTRIES);
     ports.ask(
-        config.readers().get(0).daemon(),
+        config.readers().getFirst().daemon(),
         Request.newBuilder().setListObjects(list).build(),
         ports.times().operationNs(),
         objects -> {
@@ -156,7 +156,7 @@ final class SizeComparison {
     if (lengths.size() != 1 || !replies.stream().allMatch(SizeComparison::isClean)) {
       return;
     }
-    if (lengths.get(0) == file.getSize()) {
+    if (lengths.getFirst() == file.getSize()) {
       listener.onRight(file.getInode());
       return;
     }
@@ -165,7 +165,7 @@ final class SizeComparison {
             .setVolume(file.getVolume())
             .setInode(file.getInode())
             .setSize(file.getSize())
-            .setLength(lengths.get(0))
+            .setLength(lengths.getFirst())
             .build();
     listener.onWrong(wrong);
     onWrong.accept(wrong);

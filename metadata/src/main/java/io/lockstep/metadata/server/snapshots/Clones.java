@@ -163,7 +163,7 @@ public final class Clones {
     private void onCopied(CopyRounds.Round round) {
       AdvanceClone.Builder next = AdvanceClone.newBuilder().addAllWhole(round.whole());
       if (!round.failure().isEmpty()) {
-        log(next.setFailed(round.broken().get(0)).setFailure(round.failure()));
+        log(next.setFailed(round.broken().getFirst()).setFailure(round.failure()));
       } else if (round.broken().isEmpty()) {
         log(next);
       } else {

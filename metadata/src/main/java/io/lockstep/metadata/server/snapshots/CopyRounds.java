@@ -161,7 +161,7 @@ final class CopyRounds {
         whole.add(result.getKey());
       } else if (tooLong || code == ErrorCode.NO_SPACE || code == ErrorCode.CORRUPT) {
         RareBranch.COPY_GIVEN_UP.reach();
-        broken.add(0, result.getKey());
+        broken.addFirst(result.getKey());
         failure = describe(code);
       } else {
         RareBranch.COPY_REPEATED.reach();

@@ -169,7 +169,7 @@ public final class ObjectCopy {
       return false;
     }
     for (Member member : config.writers()) {
-      sources.put(member.id(), sound.contains(member) ? member : sound.get(0));
+      sources.put(member.id(), sound.contains(member) ? member : sound.getFirst());
     }
     return true;
   }
@@ -261,7 +261,10 @@ public final class ObjectCopy {
     } else if (copying.stream().allMatch(member -> member.mode() == MemberMode.WO)
         && ports.nowNs() - startNs >= ports.times().memberCallNs()) {
       settler.blame(
-          config, copying.get(0), ErrorCode.TIMED_OUT, reply -> then.accept(ErrorCode.TIMED_OUT));
+          config,
+          copying.getFirst(),
+          ErrorCode.TIMED_OUT,
+          reply -> then.accept(ErrorCode.TIMED_OUT));
     } else {
       progressed = true;
       copyFrom(offset);

@@ -83,7 +83,7 @@ public final class Reverts {
     private void onCopied(CopyRounds.Round round) {
       AdvanceRevert.Builder next = AdvanceRevert.newBuilder().addAllWhole(round.whole());
       if (!round.failure().isEmpty()) {
-        next.setFailedFile(round.broken().get(0).getFile()).setFailure(round.failure());
+        next.setFailedFile(round.broken().getFirst().getFile()).setFailure(round.failure());
       }
       log(next);
     }

@@ -229,7 +229,7 @@ public final class SnapshotReads {
           .setLocateObjects(
               LocateObjectsReply.newBuilder()
                   .addAllObjects(found.stream().map(view::objectOf).toList())
-                  .setEpoch(found.isEmpty() ? 0 : epochOf(catalogue, found.get(0))))
+                  .setEpoch(found.isEmpty() ? 0 : epochOf(catalogue, found.getFirst())))
           .build();
     }
     Reply reply = namespace.query(view, request);

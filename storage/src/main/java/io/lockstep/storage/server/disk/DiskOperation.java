@@ -37,7 +37,7 @@ public abstract class DiskOperation {
 
   /** The same for several ranges, in rising order. */
   public final boolean awaitsBytes(DiskAgent agent, StoredObject object, List<Range> ranges) {
-    if (ranges.isEmpty() || fetched.contains(ranges.get(0).offset())) {
+    if (ranges.isEmpty() || fetched.contains(ranges.getFirst().offset())) {
       return false;
     }
     object.audit().maybeForgetBadBlocks(agent.nowNs());
@@ -49,7 +49,7 @@ public abstract class DiskOperation {
     if (agent.fetches().tryFollow(prefetch, resume)) {
       return true;
     }
-    fetched.add(ranges.get(0).offset());
+    fetched.add(ranges.getFirst().offset());
     return agent.fetches().tryStart(prefetch, deadlineNs(agent.nowNs()), resume);
   }
 

@@ -174,7 +174,7 @@ public final class ScrubState {
         .forEach(block -> wrong.add(new Block(key, block)));
     if (!blocks.isEmpty()) {
       LOG.warn(
-          "object {}: {} blocks are wrong, the first is {}", key, blocks.size(), blocks.get(0));
+          "object {}: {} blocks are wrong, the first is {}", key, blocks.size(), blocks.getFirst());
       row.setWrongBlocks(row.getWrongBlocks() + blocks.size());
     }
   }

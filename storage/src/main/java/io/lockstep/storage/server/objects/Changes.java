@@ -82,7 +82,7 @@ public final class Changes {
 
       @Override
       boolean writesFromStart() {
-        return length > 0 && ranges.size() == 1 && ranges.get(0).offset() == 0;
+        return length > 0 && ranges.size() == 1 && ranges.getFirst().offset() == 0;
       }
 
       @Override

@@ -61,7 +61,7 @@ public final class ObjectDigests extends SteppedRead {
       finish(Reply.newBuilder().setDigestObject(found).build());
       return;
     }
-    Range unit = unitAt(ahead.get(0).offset());
+    Range unit = unitAt(ahead.getFirst().offset());
     read(
         source,
         unit,

@@ -90,7 +90,7 @@ public final class Relay {
       answer(responder, "", 0, staged.placesOfMount());
       return;
     }
-    int next = onward.get(0);
+    int next = onward.getFirst();
     Peer peer = context.member(replica, next, replica.view().address(next));
     if (peer == null) {
       staged.drop(key);

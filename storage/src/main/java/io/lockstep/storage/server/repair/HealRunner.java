@@ -288,7 +288,8 @@ public final class HealRunner implements RepairSteps.Machine {
     if (page.hasHighest()) {
       healer.onHighest(effect.member(), page.getHighest());
     }
-    boolean borrows = hasSecondLevel() && context.disks().get(0).healRules().borrowsFromRelatives();
+    boolean borrows =
+        hasSecondLevel() && context.disks().getFirst().healRules().borrowsFromRelatives();
     List<Found> found = new ArrayList<>();
     for (ObjectState object : page.getObjectsList()) {
       found.add(

@@ -61,7 +61,7 @@ public final class StaleMarks {
       stale.forEach(
           mark -> context.disk(mark.inode()).resume(new Clear(replica, view.epoch(), mark)));
       if (stale.size() >= PAGE_MARKS) {
-        long last = stale.get(stale.size() - 1).inode();
+        long last = stale.getLast().inode();
         EpochBarrier.run(context, disk -> {}, () -> cleanNext(replica, last));
       }
     });

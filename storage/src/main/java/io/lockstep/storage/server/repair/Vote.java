@@ -122,7 +122,7 @@ final class Vote {
           () -> then.accept(Optional.empty()));
       return;
     }
-    Range run = disputed.ranges().get(0);
+    Range run = disputed.ranges().getFirst();
     Range part = run.narrowedTo(0, run.offset() + (long) BallotRead.SENT_BLOCKS_MAX * BLOCK);
     disputed.remove(part);
     gather(
@@ -177,7 +177,7 @@ final class Vote {
   private static boolean awaitsSettling(
       Ballot own, List<Ballot> others, Collection<CastBallotReply> cast) {
     return others.size() == 1
-        && own.isContradictedBy(others.get(0))
+        && own.isContradictedBy(others.getFirst())
         && cast.stream().noneMatch(CastBallotReply::getHalf);
   }
 

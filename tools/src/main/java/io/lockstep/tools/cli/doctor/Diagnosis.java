@@ -132,7 +132,7 @@ public final class Diagnosis {
     if (found.isEmpty()) {
       return Optional.empty();
     }
-    Finding worst = found.get(0);
+    Finding worst = found.getFirst();
     long alike = found.stream().filter(each -> each.state().equals(worst.state())).count();
     String part =
         alike == volume.getSetsCount()
@@ -194,7 +194,7 @@ public final class Diagnosis {
   }
 
   private static Finding outOfStep(List<MemberView> members, String cluster) {
-    MemberView first = members.get(0);
+    MemberView first = members.getFirst();
     String volumes =
         ", for volume " + Words.some(members.stream().map(MemberView::volume).distinct().toList());
     String note = first.note().isEmpty() ? "" : ": " + first.note();
@@ -382,7 +382,7 @@ public final class Diagnosis {
 
   private static Finding lock(
       List<FileLockRow> waiting, ListLeasesReply lockd, LongFunction<String> file, String cluster) {
-    FileLockRow first = waiting.get(0);
+    FileLockRow first = waiting.getFirst();
     List<FileLockRow> holders =
         lockd.getLocksList().stream().filter(row -> isInTheWay(row, first)).toList();
     String others = waiting.size() == 1 ? "" : " (" + (waiting.size() - 1) + " more wait, too)";
@@ -397,7 +397,7 @@ public final class Diagnosis {
       return new Finding(
           who, state, "nobody holds it any more: it was released just now", "repeat this command");
     }
-    FileLockRow holder = holders.get(0);
+    FileLockRow holder = holders.getFirst();
     return new Finding(
         who,
         state,

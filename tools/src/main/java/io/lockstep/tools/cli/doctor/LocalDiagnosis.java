@@ -279,7 +279,7 @@ public final class LocalDiagnosis {
       }
     }
     return dead.because(
-        !log.isEmpty() && log.get(log.size() - 1).endsWith(" stopped")
+        !log.isEmpty() && log.getLast().endsWith(" stopped")
             ? "it was told to stop, by SIGTERM or Ctrl-C"
             : "it was killed, by kill -9 or for lack of memory, or the machine was restarted");
   }

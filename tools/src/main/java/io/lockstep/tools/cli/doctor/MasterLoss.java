@@ -46,7 +46,7 @@ final class MasterLoss {
         finding.unlessLost(
             silent,
             left.size() == 1
-                ? restore(left.get(0))
+                ? restore(left.getFirst())
                 : ", restore the metadata as docs/machines.md says"));
   }
 

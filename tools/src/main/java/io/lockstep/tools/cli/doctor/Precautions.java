@@ -101,7 +101,7 @@ public final class Precautions {
     if (disks.isEmpty()) {
       return Optional.empty();
     }
-    UnfitRebuild worst = disks.get(0);
+    UnfitRebuild worst = disks.getFirst();
     String replicas = Words.bytes(worst.getBytes()) + " of the replicas of " + worst.getName();
     return Optional.of(
         new Finding(

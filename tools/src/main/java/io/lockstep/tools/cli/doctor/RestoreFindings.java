@@ -185,7 +185,7 @@ final class RestoreFindings {
 
   private static String history(List<ForkedReplica> replicas) {
     return "the history that was in use at "
-        + Instant.ofEpochSecond(TimeUnit.NANOSECONDS.toSeconds(replicas.get(0).getUsedNs()))
+        + Instant.ofEpochSecond(TimeUnit.NANOSECONDS.toSeconds(replicas.getFirst().getUsedNs()))
         + " is on "
         + Words.some(replicas.stream().map(ForkedReplica::getName).distinct().sorted().toList())
         + (replicas.stream().anyMatch(ForkedReplica::getForeignNames)

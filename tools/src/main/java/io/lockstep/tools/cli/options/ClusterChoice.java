@@ -32,7 +32,7 @@ public final class ClusterChoice {
     if (started.isEmpty()) {
       return Optional.empty();
     }
-    ClusterDirectory latest = started.get(started.size() - 1);
+    ClusterDirectory latest = started.getLast();
     if (started.size() > 1) {
       String all =
           started.stream()

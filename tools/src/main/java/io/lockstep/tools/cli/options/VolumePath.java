@@ -14,13 +14,13 @@ public record VolumePath(String volume, List<ByteString> names) {
     @Override
     public VolumePath convert(String text) {
       List<String> parts = List.of(text.split("/", -1));
-      if (List.of("", ".", "~").contains(parts.get(0)) || parts.contains("..")) {
+      if (List.of("", ".", "~").contains(parts.getFirst()) || parts.contains("..")) {
         throw new TypeConversionException(
             "\"%s\": expected the name of a volume and a path from its root, like photos/2026; lockstep volume list shows the volumes"
                 .formatted(text));
       }
       return new VolumePath(
-          new VolumeName.Converter().convert(parts.get(0)).text(),
+          new VolumeName.Converter().convert(parts.getFirst()).text(),
           parts.stream()
               .skip(1)
               .filter(name -> !name.isEmpty() && !name.equals("."))

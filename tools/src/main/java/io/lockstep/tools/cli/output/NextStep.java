@@ -110,7 +110,7 @@ public final class NextStep {
       // A client of a former cluster may know the same address.
       quickstarts.sort(Comparator.comparing(ClusterDirectory::isClient));
       if (directory != null) {
-        quickstarts.add(0, new ClusterDirectory(directory));
+        quickstarts.addFirst(new ClusterDirectory(directory));
       }
       for (ClusterDirectory each : quickstarts) {
         boolean started = each.isMachine() || each.masterPort().kept() != 0;

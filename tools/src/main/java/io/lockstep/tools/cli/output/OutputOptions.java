@@ -58,7 +58,7 @@ public final class OutputOptions {
     PrintWriter out = out();
     if (!isJson()) {
       List<Table> full = Stream.of(tables).filter(table -> !table.isEmpty()).toList();
-      (full.isEmpty() ? tables[0] : full.get(0)).print(out);
+      (full.isEmpty() ? tables[0] : full.getFirst()).print(out);
       for (int i = 1; i < full.size(); i++) {
         out.println();
         full.get(i).print(out);

@@ -91,7 +91,7 @@ final class QuotaSetCommand implements Callable<Integer> {
               + " home/physics, not a path on this machine",
           place);
     }
-    VolumeName volume = new VolumeName(names.get(0));
+    VolumeName volume = new VolumeName(names.getFirst());
     SetQuota request = request(volume, names.subList(1, names.size()));
     try (AdminConnection connection = cluster.connect()) {
       volume.find(connection, Times.DEFAULT.operationNs());

@@ -166,7 +166,7 @@ public final class VolumeDeleteCommand implements Callable<Integer> {
   }
 
   private void end(AdminConnection connection, List<VolumeRow> found) throws UserError, Outcome {
-    VolumeRow row = found.get(0);
+    VolumeRow row = found.getFirst();
     if (found.size() > 1) {
       throw UserError.failed(
           "%d deleted volumes had the name %s: choose one with --id (lockstep volume list --deleted shows them)",

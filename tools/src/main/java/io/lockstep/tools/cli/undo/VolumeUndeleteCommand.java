@@ -51,7 +51,7 @@ public final class VolumeUndeleteCommand implements Callable<Integer> {
     try (AdminConnection connection = cluster.connect()) {
       connection.requireLevel(FeatureLevel.SIXTH, "volume undelete");
       List<VolumeRow> found = DeletedRows.of(connection).named(former, id);
-      VolumeRow row = found.get(found.size() - 1);
+      VolumeRow row = found.getLast();
       UndeleteVolume.Builder order =
           UndeleteVolume.newBuilder().setVolume(row.getVolume()).setName(name);
       try {

@@ -115,7 +115,7 @@ public record FilesView(
         file.getSessionsList().stream().filter(sessions::containsKey).map(sessions::get).toList();
     // The master no longer knows the volume of a deleted file.
     String volume =
-        name.volume().isEmpty() && !users.isEmpty() ? users.get(0).getVolume() : name.volume();
+        name.volume().isEmpty() && !users.isEmpty() ? users.getFirst().getVolume() : name.volume();
     return new FileLine(
         volume,
         shownPath(file.getInode(), name.path()),

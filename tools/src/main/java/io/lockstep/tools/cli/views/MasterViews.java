@@ -218,7 +218,7 @@ public final class MasterViews {
               "no master",
               "leads",
               "the masters elect a new leader, for which a majority of them has to run",
-              ill.isEmpty() ? "repeat this command in some seconds" : ill.get(0).next()));
+              ill.isEmpty() ? "repeat this command in some seconds" : ill.getFirst().next()));
     }
     return ill;
   }

@@ -111,7 +111,7 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory, Str
     }
     if (down.kind() == DownReason.Kind.OLD_COPY) {
       return "start the daemons with the other replicas, or give this one its current directory back; if all that is lost: "
-          + command("volume accept-old " + (needing.size() == 1 ? needing.get(0) : "VOLUME"));
+          + command("volume accept-old " + (needing.size() == 1 ? needing.getFirst() : "VOLUME"));
     }
     return where() + (needing.isEmpty() ? forReplaceable(name, down) : forLastCopy(down, needing));
   }

@@ -159,7 +159,7 @@ public record TopView(
             .sorted()
             .collect(Collectors.joining(", "));
     return new DiskLine(
-        members.get(0).name(),
+        members.getFirst().name(),
         members.stream().map(HealViews.MemberView::volume).distinct().toList(),
         wrong.isEmpty() ? "clean" : wrong,
         spans.isEmpty() ? null : sum(spans),
@@ -196,7 +196,7 @@ public record TopView(
       int count = line.volumes().size();
       row(
           ofDisks,
-          count == 1 ? line.volumes().get(0) : count + " volumes",
+          count == 1 ? line.volumes().getFirst() : count + " volumes",
           line.load(),
           describe(line));
     }
