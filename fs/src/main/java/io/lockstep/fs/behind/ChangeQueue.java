@@ -20,7 +20,6 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -81,7 +80,7 @@ public final class ChangeQueue {
   private final ClosedFiles closed = new ClosedFiles();
   private final ClosedCopies copies = new ClosedCopies();
   private final UnreportedLosses losses;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
   private volatile Listener listener;
   private volatile long keepsFilesUntilNs;
 
@@ -154,8 +153,7 @@ public final class ChangeQueue {
 
   /** For {@code lock dump}, by name. */
   public Map<String, Long> counters() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return Map.of(
           "changes_behind",
           accepted,
@@ -163,8 +161,6 @@ public final class ChangeQueue {
           waiting.size() + (sent == null ? 0L : 1L),
           "delegations_held",
           (long) delegations.count());
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -181,22 +177,16 @@ public final class ChangeQueue {
    * @param inode that is changed or removed; 0 = a new or an unknown one
    */
   public boolean tryBegin(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       delegations.onChange(nowNs());
       return !syncs.onChange(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** A program has synced a file or a directory. */
   public void onSynced(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       syncs.onSynced(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -206,31 +196,22 @@ public final class ChangeQueue {
    * @param creates whether an inode number is needed, too
    */
   public long tryAsk(long directory, boolean creates) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       boolean held = delegations.holds(directory) && (!creates || delegations.mayCreate());
       return held ? 0 : delegations.tryAsk(directory, nowNs());
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The parent of the directory that programs have just removed; 0 = none. */
   public long shrinking() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return delegations.shrinking();
-    } finally {
-      lock.unlock();
     }
   }
 
   public void onRefused(long directory) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       delegations.onRefused(directory, nowNs());
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -238,14 +219,11 @@ public final class ChangeQueue {
   public void onGranted(Delegation granted, DelegateReply reply) {
     boolean taken;
     boolean tick;
-    lock.lock();
-    try {
+    synchronized (lock) {
       ticket++;
       taken = delegations.tryTake(granted, reply, nowNs(), rules);
       tick = !ticking;
       ticking = true;
-    } finally {
-      lock.unlock();
     }
     if (tick) {
       agent.schedule(TICK_NS, this::tick);
@@ -262,13 +240,10 @@ public final class ChangeQueue {
    * @param delegation the default instance stands for all
    */
   public void giveBack(Delegation delegation) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       addGiveBack(delegation);
       delegations.all(nowNs()).forEach(this::addGiveBack);
       urgent = true;
-    } finally {
-      lock.unlock();
     }
     agent.deliver(this::maybeSend);
   }
@@ -286,15 +261,12 @@ public final class ChangeQueue {
 
   private void tick() {
     boolean again;
-    lock.lock();
-    try {
+    synchronized (lock) {
       List<Delegation> surplus = delegations.surplus(nowNs());
       surplus.forEach(this::addGiveBack);
       urgent |= !surplus.isEmpty();
       ticking = delegations.count() > 0;
       again = ticking;
-    } finally {
-      lock.unlock();
     }
     if (again) {
       agent.schedule(TICK_NS, this::tick);
@@ -306,11 +278,8 @@ public final class ChangeQueue {
 
   /** To be taken before the cache is read for {@link #tryAdd}. */
   public long ticket() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return ticket;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -326,8 +295,7 @@ public final class ChangeQueue {
     Batch batch;
     Queued queued;
     boolean first;
-    lock.lock();
-    try {
+    synchronized (lock) {
       boolean sure = (taken == ticket && alone) || rules.answersBesideARequest();
       if (!sure || !mayAdd(directories, change.hasCreateInode())) {
         return null;
@@ -335,8 +303,6 @@ public final class ChangeQueue {
       batch = open(false);
       first = batch.directories.isEmpty();
       queued = add(batch, directories, change);
-    } finally {
-      lock.unlock();
     }
     if (first) {
       agent.schedule(GATHER_NS, this::maybeSend);
@@ -392,12 +358,9 @@ public final class ChangeQueue {
   /** Sends all changes so far without delay. */
   public void hurry() {
     boolean send;
-    lock.lock();
-    try {
+    synchronized (lock) {
       send = !urgent && !waiting.isEmpty();
       urgent |= send;
-    } finally {
-      lock.unlock();
     }
     if (send) {
       agent.deliver(this::maybeSend);
@@ -413,12 +376,9 @@ public final class ChangeQueue {
    */
   public CompletableFuture<Boolean> beforeRequest(boolean mutation) {
     CompletableFuture<Boolean> done;
-    lock.lock();
-    try {
+    synchronized (lock) {
       ticket += mutation ? 1 : 0;
       done = last;
-    } finally {
-      lock.unlock();
     }
     if (done.isDone() || !rules.requestsWait()) {
       return CompletableFuture.completedFuture(true);
@@ -439,11 +399,8 @@ public final class ChangeQueue {
 
   /** What the master may not have executed yet. */
   public Backlog backlog() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return last.isDone() ? Backlog.NONE : new Backlog(batches(), rules);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -456,16 +413,13 @@ public final class ChangeQueue {
 
   private void maybeSend() {
     Batch batch;
-    lock.lock();
-    try {
+    synchronized (lock) {
       batch = waiting.peek();
       if (sent != null || batch == null || !(urgent || nowNs() - batch.openedNs >= GATHER_NS / 2)) {
         return;
       }
       sent = waiting.remove();
       urgent &= !waiting.isEmpty();
-    } finally {
-      lock.unlock();
     }
     master.call(
         batch.request(),
@@ -521,8 +475,7 @@ public final class ChangeQueue {
     if (batch.done.isDone()) {
       return;
     }
-    lock.lock();
-    try {
+    synchronized (lock) {
       sent = null;
       for (ApplyChanges.Change change : batch.changes) {
         givingBack.remove(change.getGiveBack());
@@ -532,8 +485,6 @@ public final class ChangeQueue {
         addGiveBack(Delegation.getDefaultInstance());
         urgent = true;
       }
-    } finally {
-      lock.unlock();
     }
     batch.done.complete(true);
     maybeSend();
@@ -543,25 +494,19 @@ public final class ChangeQueue {
 
   /** The batches wait for an heir. No change joins them: its directory may be taken. */
   public void onSessionExpired() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       delegations.giveUp(Delegation.getDefaultInstance());
       delegations.forgetInodes();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** When the oldest change was accepted that the master may lack. */
   public OptionalLong oldestChangeNs() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return batches().stream()
           .filter(batch -> !batch.directories.isEmpty())
           .mapToLong(batch -> batch.openedNs)
           .findFirst();
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -576,12 +521,9 @@ public final class ChangeQueue {
 
   /** In a batch of its own, so that the new files have their leases before (P18). */
   private void endLateChanges() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       open(true).add(ApplyChanges.Change.newBuilder().setCaughtUp(true).build());
       urgent = true;
-    } finally {
-      lock.unlock();
     }
     agent.deliver(this::maybeSend);
   }
@@ -597,8 +539,7 @@ public final class ChangeQueue {
   /** Drops all batches and delegations. Returns whether changes were among them. */
   private boolean lose() {
     List<Batch> batches;
-    lock.lock();
-    try {
+    synchronized (lock) {
       batches = batches();
       sent = null;
       waiting.clear();
@@ -606,8 +547,6 @@ public final class ChangeQueue {
       urgent = false;
       delegations.giveUp(Delegation.getDefaultInstance());
       delegations.forgetInodes();
-    } finally {
-      lock.unlock();
     }
     List<Long> inodes = batches.stream().flatMap(Batch::concerned).distinct().toList();
     inodes.forEach(losses::add);
@@ -628,11 +567,8 @@ public final class ChangeQueue {
   /** Whether all changes and closed files are sent or lost. Hurries nothing. */
   public boolean isDrained() {
     CompletableFuture<Boolean> changes;
-    lock.lock();
-    try {
+    synchronized (lock) {
       changes = last;
-    } finally {
-      lock.unlock();
     }
     return changes.isDone() && allStored().isDone();
   }

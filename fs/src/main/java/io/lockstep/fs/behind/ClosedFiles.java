@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The files whose close(2) has returned before the members had their bytes (P18). If they are too
@@ -24,7 +23,7 @@ public final class ClosedFiles {
 
   private record Closed(CompletableFuture<?> sent, long atNs) {}
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   /** From the oldest file that is not sent yet. Later ones may be sent. */
   @GuardedBy("lock")
@@ -38,26 +37,20 @@ public final class ClosedFiles {
    * @param sent completed when its bytes are received or lost
    */
   public boolean tryAdd(CompletableFuture<?> sent, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       while (!files.isEmpty() && files.peek().sent.isDone()) {
         files.remove();
       }
       boolean late = !files.isEmpty() && nowNs - files.peek().atNs >= DELAY_MAX_NS;
       return !late && files.size() < FILES_MAX && files.add(new Closed(sent, nowNs));
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Completed when the bytes of all files so far are received or lost. */
   public CompletableFuture<Void> allSent() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return CompletableFuture.allOf(
           files.stream().map(Closed::sent).toArray(CompletableFuture<?>[]::new));
-    } finally {
-      lock.unlock();
     }
   }
 }

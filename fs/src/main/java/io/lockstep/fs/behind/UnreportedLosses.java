@@ -7,7 +7,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
 
 /**
@@ -26,7 +25,7 @@ public final class UnreportedLosses {
   }
 
   private final BehindRules rules;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
   private volatile LongConsumer overflow = inode -> {};
 
   /** By inode, the oldest first. */
@@ -59,8 +58,7 @@ public final class UnreportedLosses {
   }
 
   private void add(long inode, Set<Occasion> occasions) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (rules.reportsLoss()) {
         count++;
         unreported.computeIfAbsent(inode, same -> EnumSet.noneOf(Occasion.class)).addAll(occasions);
@@ -74,15 +72,12 @@ public final class UnreportedLosses {
         }
         unheard.remove(oldest);
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether there is a loss to report now. It counts as reported on such occasions from now on. */
   public boolean take(long inode, Occasion occasion) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Set<Occasion> left = unreported.get(inode);
       boolean found = left != null && left.remove(occasion);
       if (found) {
@@ -92,28 +87,22 @@ public final class UnreportedLosses {
         unreported.remove(inode);
       }
       return found;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The inodes that have a loss to report on this occasion, the oldest first. */
   public List<Long> dueAt(Occasion occasion) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return unreported.entrySet().stream()
           .filter(each -> each.getValue().contains(occasion))
           .map(Map.Entry::getKey)
           .toList();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Takes over a result of {@link #dueAt} from an earlier process (P17). */
   public void inherit(long inode, Occasion occasion) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Set<Occasion> due = unreported.computeIfAbsent(inode, same -> EnumSet.noneOf(Occasion.class));
       due.add(occasion);
       if (due.equals(EnumSet.allOf(Occasion.class))) {
@@ -121,37 +110,26 @@ public final class UnreportedLosses {
         unheard.add(inode);
         count++;
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** How many losses there have been, reported or not. */
   public long count() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return count;
-    } finally {
-      lock.unlock();
     }
   }
 
   public boolean isEmpty() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return unreported.isEmpty();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether there is a loss of which no program has heard at all. */
   boolean isAnyUnheard() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return !unheard.isEmpty();
-    } finally {
-      lock.unlock();
     }
   }
 }

@@ -12,7 +12,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -58,7 +57,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
   /** Null if the connection shall outlive this process. */
   private final @Nullable DeathWatch deathWatch;
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private State state = State.LIVE;
@@ -290,15 +289,12 @@ public final class Mount implements CacheDropper, AutoCloseable {
   }
 
   private boolean become(State from, State to) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (state != from) {
         return false;
       }
       state = to;
       return true;
-    } finally {
-      lock.unlock();
     }
   }
 }

@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Counts the open descriptors of each inode. The mount reports the first and the last one to the
@@ -59,7 +58,7 @@ public final class OpenInodes {
   private static final int SLOTS = 4096;
 
   private final Threads threads;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Long, Entry> entries = new HashMap<>();
@@ -98,8 +97,7 @@ public final class OpenInodes {
   public boolean enter(long inode, long deadlineNs) throws Outcome {
     while (true) {
       CompletableFuture<Void> change;
-      lock.lock();
-      try {
+      synchronized (lock) {
         Entry entry = entries.get(inode);
         if (entry == null) {
           entries.put(inode, new Entry());
@@ -116,8 +114,6 @@ public final class OpenInodes {
           return false;
         }
         change = settled;
-      } finally {
-        lock.unlock();
       }
       if (!threads.waits().awaitCluster(change, deadlineNs - threads.clock().nowNs())) {
         throw new Outcome(
@@ -128,39 +124,27 @@ public final class OpenInodes {
 
   /** As {@link #enter} if the inode is absent. Otherwise counts nothing, and returns false. */
   public boolean tryEnterFirst(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return entries.putIfAbsent(inode, new Entry()) == null;
-    } finally {
-      lock.unlock();
     }
   }
 
   public int count() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return entries.size();
-    } finally {
-      lock.unlock();
     }
   }
 
   public boolean contains(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return entries.containsKey(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** What {@link #enterCreated} wants to know: to be taken before the file is created. */
   public long reports() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return reports;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -175,8 +159,7 @@ public final class OpenInodes {
    *     counted then, and the caller has to register the file anew
    */
   public boolean enterCreated(long inode, long reportsBefore) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Entry entry = entries.get(inode);
       if (entry == null && closingReports[slot(inode)] > reportsBefore) {
         return false;
@@ -194,8 +177,6 @@ public final class OpenInodes {
       entry.state = entry.state == State.OPENING ? State.OPENING : State.OPEN;
       entry.descriptors++;
       return true;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -205,15 +186,12 @@ public final class OpenInodes {
 
   public void registered(long inode) {
     CompletableFuture<Void> change;
-    lock.lock();
-    try {
+    synchronized (lock) {
       Entry entry = entries.get(inode);
       entry.state = State.OPEN;
       entry.confirmed = true;
       entry.descriptors++;
       change = takeSettled();
-    } finally {
-      lock.unlock();
     }
     change.complete(null);
   }
@@ -225,8 +203,7 @@ public final class OpenInodes {
    */
   public void abandon(long inode, boolean unanswered) {
     CompletableFuture<Void> change;
-    lock.lock();
-    try {
+    synchronized (lock) {
       Entry entry = entries.get(inode);
       entry.state = State.OPEN;
       entry.made |= unanswered;
@@ -236,16 +213,13 @@ public final class OpenInodes {
         becomeDue(inode, entry);
       }
       change = takeSettled();
-    } finally {
-      lock.unlock();
     }
     change.complete(null);
   }
 
   /** The master has counted the inode as open for a call that then failed. */
   public void disown(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Entry entry = entries.get(inode);
       if (entry == null) {
         entry = new Entry();
@@ -253,16 +227,13 @@ public final class OpenInodes {
         becomeDue(inode, entry);
       }
       entry.made = true;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** One descriptor less. */
   public void leave(long inode) {
     CompletableFuture<Void> change = null;
-    lock.lock();
-    try {
+    synchronized (lock) {
       Entry entry = entries.get(inode);
       Check.that(entry != null && entry.descriptors > 0, "inode %d is not open", inode);
       entry.descriptors--;
@@ -270,8 +241,6 @@ public final class OpenInodes {
         becomeDue(inode, entry);
         change = takeDueSignal();
       }
-    } finally {
-      lock.unlock();
     }
     if (change != null) {
       change.complete(null);
@@ -309,8 +278,7 @@ public final class OpenInodes {
 
   /** Takes up to {@code max} closed inodes that were not opened again. */
   public List<Long> takeDue(int max) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       List<Long> taken = new ArrayList<>();
       while (taken.size() < max && !dueInodes.isEmpty()) {
         long inode = dueInodes.poll();
@@ -321,8 +289,6 @@ public final class OpenInodes {
         }
       }
       return taken;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -334,15 +300,12 @@ public final class OpenInodes {
     long endNs = threads.clock().nowNs() + timeoutNs;
     for (long leftNs = timeoutNs; leftNs > 0; leftNs = endNs - threads.clock().nowNs()) {
       CompletableFuture<Void> change;
-      lock.lock();
-      try {
+      synchronized (lock) {
         boolean nothingToGather = count > 1 && dueInodes.isEmpty();
         if (dueInodes.size() >= count || closed || nothingToGather) {
           return;
         }
         change = due;
-      } finally {
-        lock.unlock();
       }
       threads.waits().await(change, leftNs);
     }
@@ -351,16 +314,13 @@ public final class OpenInodes {
   /** The master knows that these are closed, or will know it when the session ends. */
   public void closed(List<Long> inodes) {
     CompletableFuture<Void> change;
-    lock.lock();
-    try {
+    synchronized (lock) {
       reports++;
       for (long inode : inodes) {
         entries.remove(inode);
         closingReports[slot(inode)] = reports;
       }
       change = takeSettled();
-    } finally {
-      lock.unlock();
     }
     change.complete(null);
   }
@@ -371,8 +331,7 @@ public final class OpenInodes {
    * thousands after a loss of leases; their next open asks again.
    */
   public List<Long> all() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       reports++;
       Arrays.fill(closingReports, reports);
       List<Long> open = new ArrayList<>();
@@ -384,28 +343,20 @@ public final class OpenInodes {
         }
       });
       return open;
-    } finally {
-      lock.unlock();
     }
   }
 
   public boolean isClosed() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return closed && dueInodes.isEmpty();
-    } finally {
-      lock.unlock();
     }
   }
 
   void close() {
     CompletableFuture<Void> change;
-    lock.lock();
-    try {
+    synchronized (lock) {
       closed = true;
       change = takeDueSignal();
-    } finally {
-      lock.unlock();
     }
     change.complete(null);
   }

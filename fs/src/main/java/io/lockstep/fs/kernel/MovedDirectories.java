@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.fs.vfs.OperationLog.Kind;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -78,7 +77,7 @@ final class MovedDirectories {
 
   private final int placesMax;
   private final BooleanSupplier mountsBelow;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   /** By node. The directory that was not looked up for longest is forgotten first. */
   @GuardedBy("lock")
@@ -128,8 +127,7 @@ final class MovedDirectories {
   }
 
   private long choose(int thread, long parent, long own) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Place place = places.get(own);
       if (place == null || place.parent != parent) {
         place = new Place(own, parent, place == null);
@@ -155,8 +153,6 @@ final class MovedDirectories {
       }
       walk.wentOn = false;
       return alias(place);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -177,12 +173,9 @@ final class MovedDirectories {
     if (!anyWalks) {
       return false;
     }
-    lock.lock();
-    try {
+    synchronized (lock) {
       return walks.values().stream()
           .anyMatch(walk -> walk.place.node == node || walk.place.parent == node);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -191,8 +184,7 @@ final class MovedDirectories {
     if (!anyWalks) {
       return;
     }
-    lock.lock();
-    try {
+    synchronized (lock) {
       Walk walk = walks.get(thread);
       if (walk == null) {
         return;
@@ -209,8 +201,6 @@ final class MovedDirectories {
       } else {
         walk.wentOn |= kind != Kind.LOOKUP || walk.place.parent != node;
       }
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -231,12 +221,9 @@ final class MovedDirectories {
   /** This mount has moved a directory, and the kernel does the same. */
   void onRenamed(long parent, long newParent, long directory) {
     long own = directory | (parent & ALIAS_BITS);
-    lock.lock();
-    try {
+    synchronized (lock) {
       Place before = places.get(own);
       put(places, own, new Place(own, newParent, before == null || before.known), placesMax);
-    } finally {
-      lock.unlock();
     }
   }
 

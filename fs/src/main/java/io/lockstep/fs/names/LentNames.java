@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 
 /**
@@ -72,7 +71,7 @@ public final class LentNames {
   /** A rename of this mount, with what the kernel has before and after it. */
   public record Move(Place from, Place to, List<Kept> before, List<Kept> after) {}
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Long, List<Kept>> byParent = new HashMap<>();
@@ -97,21 +96,17 @@ public final class LentNames {
 
   /** The kernel looks a name up in this directory. */
   public void onPassed(long directory, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       maybeSweep(nowNs);
       if (recent.size() < DIRECTORIES_MAX) {
         recent.add(directory);
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Notes that the kernel gets this name to keep. False unless a path has just gone through it. */
   public boolean tryLend(int thread, Name name, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       maybeSweep(nowNs);
       // The kernel passes a directory without a lookup while it keeps the next name.
       boolean passed = recent.contains(name.inode) || !in(name.inode).isEmpty();
@@ -124,8 +119,6 @@ public final class LentNames {
       add(kept);
       waking.put(thread, kept);
       return true;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -170,37 +163,28 @@ public final class LentNames {
 
   /** A thread asks a question, so it has taken all its earlier answers. */
   public void onQuestion(int thread, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Kept kept = waking.remove(thread);
       if (kept != null) {
         kept.loan.endNs = nowNs + LENT_NS + TICKS_NS;
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The threads that have got a name, and have asked nothing since. */
   public List<Integer> silentThreads() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return List.copyOf(waking.keySet());
-    } finally {
-      lock.unlock();
     }
   }
 
   /** A thread has exited at some earlier time, so it has taken all its answers. */
   public void onExited(int thread, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Kept kept = waking.get(thread);
       if (kept != null && !kept.loan.isOver(nowNs + LENT_NS + TICKS_NS)) {
         onQuestion(thread, nowNs);
       }
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -209,8 +193,7 @@ public final class LentNames {
    * has yet to take its answer then starts the time of its loan there.
    */
   public void onFound(Name found) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       for (Kept late : waking.values()) {
         if (late.name.inode == found.inode) {
           Kept moved = new Kept(found, late.loan);
@@ -218,15 +201,12 @@ public final class LentNames {
           add(moved);
         }
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The names that the kernel may have in a directory. */
   public Set<Name> in(long parent, long nowNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Set<Name> names = new LinkedHashSet<>();
       for (Kept kept : in(parent)) {
         if (!kept.loan.isOver(nowNs)) {
@@ -234,18 +214,13 @@ public final class LentNames {
         }
       }
       return names;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The kernel forgets a name, because this mount has removed it. */
   public void onRemoved(Place place) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       at(place).forEach(this::remove);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -254,8 +229,7 @@ public final class LentNames {
    * that is left of it. Until {@link #endMove}, that counts as lent in both places.
    */
   public Move beginMove(Place from, Place to, boolean exchange) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       List<Kept> before = Stream.concat(at(from).stream(), at(to).stream()).toList();
       List<Kept> after = new ArrayList<>();
       for (Kept kept : before) {
@@ -268,18 +242,13 @@ public final class LentNames {
       Move move = new Move(from, to, before, after);
       moves.add(move);
       return move;
-    } finally {
-      lock.unlock();
     }
   }
 
   public void endMove(Move move, boolean moved) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       moves.remove(move);
       (moved ? move.before : move.after).forEach(this::remove);
-    } finally {
-      lock.unlock();
     }
   }
 }

@@ -15,7 +15,6 @@ import io.lockstep.wire.message.RenameEntryReply;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +39,7 @@ public final class NameCache {
   /** The answer for a name. {@code attributes} null = there is no such name. */
   public record Found(@Nullable Attributes attributes) {}
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final LeasedNames names;
@@ -79,29 +78,22 @@ public final class NameCache {
   }
 
   private void noteUses(boolean on) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       names.noteUses(on);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether the name is known to belong to this inode. */
   public boolean hasEntry(long parent, ByteString name, long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Directory directory = names.directory(parent);
       return directory != null && Objects.equals(directory.entries.get(name), inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Null if the master has to be asked. */
   public @Nullable Found lookup(long parent, ByteString name) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Directory directory = names.directory(parent);
       Long inode = directory == null ? null : directory.entries.get(name);
       if (inode == null) {
@@ -112,31 +104,23 @@ public final class NameCache {
       }
       Attributes attributes = names.attributes(inode);
       return attributes == null ? null : new Found(attributes);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Null if the master has to be asked. */
   public @Nullable Attributes attributes(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return names.attributes(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** All entries of the directory, without their attributes. Null if the master has to be asked. */
   public @Nullable ReadDirectoryReply listing(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Directory directory = names.directory(inode);
       ReadDirectoryReply kept = directory == null ? null : names.list(directory);
       // A change of the parent whose outcome is not known may have moved it, which changes "..".
       return kept != null && changes.isQuietSince(kept.getParent(), Long.MAX_VALUE) ? kept : null;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -145,8 +129,7 @@ public final class NameCache {
    * is worth the cost now, else null.
    */
   public LeasedNames.@Nullable Listing onMiss(long parent, ByteString name) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Directory directory = names.directory(parent);
       if (directory == null || !names.onMiss(directory, name)) {
         return null;
@@ -154,69 +137,49 @@ public final class NameCache {
       return directory.unfinished == null
           ? LeasedNames.Listing.atStart(directory)
           : directory.unfinished;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** This file and those that a walk through the listed directories meets after it. */
   public List<Long> filesFrom(long file, int max) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return names.filesFrom(file, max);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The same for directories that are not listed yet. Empty unless the name is that of one. */
   public List<Long> directoriesFrom(long parent, ByteString name, int max) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return names.directoriesFrom(parent, name, max);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** See {@link LeasedNames#below}. */
   public List<Long> below(long top, int max) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return names.below(top, max);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether the directory is known to have no entries. */
   public boolean isEmpty(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Directory directory = names.directory(inode);
       return directory != null && directory.entries.isEmpty();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The leased directory that the inode is, or that covers it; 0 = none. */
   public long covering(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Directory directory = names.covering(inode);
       return directory == null ? 0 : directory.inode;
-    } finally {
-      lock.unlock();
     }
   }
 
   public int entries() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return names.entries();
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -224,47 +187,35 @@ public final class NameCache {
 
   /** Notes that the kernel gets these attributes to keep. False unless they are the cached ones. */
   public boolean tryLend(Attributes shown) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       boolean cached = shown.equals(names.attributes(shown.getInode()));
       if (cached) {
         lent.lend(shown.getInode());
       }
       return cached;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Outdates what the kernel keeps of the inode, though the cache keeps it. */
   public void takeBack(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       lent.onForgotten(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Returns when the kernel has dropped all attributes that this cache has lent and forgotten. */
   public void dropOutdated(LongConsumer kernel) {
     Map<Long, Long> outdated;
-    lock.lock();
-    try {
+    synchronized (lock) {
       // They stay outdated until they are dropped, so that a recall meanwhile tells the kernel too.
       outdated = lent.outdated();
-    } finally {
-      lock.unlock();
     }
     if (outdated.isEmpty()) {
       return;
     }
     outdated.keySet().forEach(kernel::accept);
-    lock.lock();
-    try {
+    synchronized (lock) {
       lent.onDropped(outdated);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -277,52 +228,37 @@ public final class NameCache {
    * @param find whether a lease on what is found is wanted
    */
   public PendingLookup ask(long directory, boolean propose, boolean find) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return lookups.begin(directory, propose, find);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Begins a question for the attributes of an inode, which may be a directory. */
   public PendingLookup askAttributes(long inode, boolean propose) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return lookups.askAttributes(inode, propose);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Ends a question that was not answered, or whose answer contains nothing to keep. */
   public void onNothing(PendingLookup ask) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       lookups.end(ask);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** A name was looked up; null = there is none. */
   public void onWalked(
       PendingLookup ask, ByteString name, @Nullable Attributes found, NamesGrant grant) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       lookups.onWalked(ask, name, found, grant);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The answer to {@link #askAttributes}. */
   public void onAttributes(PendingLookup ask, Attributes attributes, NamesGrant grant) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       lookups.onAttributes(ask, attributes, grant);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -338,11 +274,8 @@ public final class NameCache {
       long cursor,
       ReadDirectoryReply page,
       NamesGrant grant) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return lookups.onListed(ask, soFar, cursor, page, grant);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -350,11 +283,8 @@ public final class NameCache {
    * Directories were listed ahead, each under the lease that the question proposed on its finds.
    */
   public void onListedAhead(PendingLookup ask, ReadDirectoriesReply reply) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       lookups.onListedAhead(ask, reply);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -367,21 +297,15 @@ public final class NameCache {
    * @param make whether a lease on a new directory is wanted
    */
   public PendingMutation change(boolean make, long... inodes) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return mutations.change(make, inodes);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether no other change of its inodes, or of their directory, has met this open one. */
   public boolean isAlone(PendingMutation change, long directory) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return mutations.isAlone(change, directory);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -390,78 +314,57 @@ public final class NameCache {
    * its directory is open.
    */
   public void uncover(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       names.removeFile(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The same for the file with this name, if that is cached. */
   public void uncover(long parent, ByteString name) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Directory directory = names.directory(parent);
       Long inode = directory == null ? null : directory.entries.get(name);
       if (inode != null) {
         names.removeFile(inode);
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The change was refused, and has changed nothing. */
   public void onRefused(PendingMutation change) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.close(change);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The outcome of the change is unknown: nothing is kept of its inodes in this session. */
   public void onUnknown(PendingMutation change) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.onUnknown(change);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** A new inode has got its name, or an existing one a further name. */
   public void onMade(
       PendingMutation change, long parent, ByteString name, Attributes made, NamesGrant grant) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.onMade(change, parent, name, made, grant);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The same for an inode that the master has yet to make (P18). */
   public void onMadeBehind(
       PendingMutation change, long parent, ByteString name, Attributes made, NamesGrant grant) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.onMadeBehind(change, parent, name, made, grant);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** {@code removed} has lost this name. It contains the attributes after that. */
   public void onRemoved(
       PendingMutation change, long parent, ByteString name, Attributes removed, NamesGrant grant) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.onRemoved(change, parent, name, removed, grant);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -470,51 +373,36 @@ public final class NameCache {
       RenameEntryOrBuilder asked,
       RenameEntryReply renamed,
       NamesGrant grant) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.onRenamed(change, asked, renamed, grant);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** An inode was changed, and {@code after} are its new attributes. */
   public void onChanged(PendingMutation change, Attributes after, NamesGrant grant) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.onChanged(change, after, grant);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The inode was changed, and the answer does not contain its new attributes. */
   public void onChanged(PendingMutation change) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.onChanged(change);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The inode has changed, so the master has to be asked for its attributes. */
   public void onTouched(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       mutations.touch(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The master has stored this read of this mount. */
   public void onRead(MarkRead.Read read) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       names.onRead(read);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -526,35 +414,26 @@ public final class NameCache {
    * @param all whether all that is cached expires now
    */
   public void expire(boolean all) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (all) {
         names.expireAll();
       }
       names.expireSome();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Forgets what is known of a directory, and what open questions bring about it. */
   public void distrust(long directory) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       changes.touch(directory);
       names.forget(directory);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Drops what is known of the directory under this lease and older ones. */
   public void onRecall(long inode, long lease) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       lookups.onRecall(inode, lease);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -562,11 +441,8 @@ public final class NameCache {
    * Forgets what another mount has changed in a directory. False if the lease has to be released.
    */
   public boolean tryForget(long directory, ChangedEntries changed) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return lookups.tryForget(directory, changed);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -576,35 +452,26 @@ public final class NameCache {
    * @param session whether the session has ended, so that none of its changes is executed any more
    */
   public void clear(boolean session) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       names.clear();
       lookups.voidOpenQuestions();
       if (session) {
         changes.endSession();
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Adds the leases of removed directories to those of {@link #takeReleased}. */
   public void releaseRemoved() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       names.releaseRemoved();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The leases that the cache gave up and the caller has to release. Each is returned once. */
   public List<ReleaseNames.Item> takeReleased() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return names.takeReleased();
-    } finally {
-      lock.unlock();
     }
   }
 }

@@ -17,7 +17,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -35,7 +34,7 @@ final class NameServer {
   private final Pushers pushers;
   private final Clock clock;
   private final Consumer<LeaseEffect.AskEndSession> onStubborn;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final NameLeases leases;
@@ -109,21 +108,15 @@ final class NameServer {
 
   /** See {@link Lockd#tryGrantNames}. */
   boolean tryGrant(long session, long directory, long lease) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return directory != 0 && leases.tryGrant(session, directory, lease, clock.nowNs());
-    } finally {
-      lock.unlock();
     }
   }
 
   /** See {@link Lockd#isReadElsewhere}. */
   boolean isReadElsewhere(long session, long directory) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return leases.isReadElsewhere(session, directory, clock.nowNs());
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -135,8 +128,7 @@ final class NameServer {
       long timeoutNs,
       Consumer<ErrorCode> then) {
     List<Runnable> actions = new ArrayList<>();
-    lock.lock();
-    try {
+    synchronized (lock) {
       Set<Long> all = leases.withFormerPlaces(directories, entries);
       if (all.isEmpty()) {
         actions.add(() -> then.accept(ErrorCode.OK));
@@ -147,8 +139,6 @@ final class NameServer {
         long deadlineNs = nowNs + timeoutNs;
         collect(leases.onChange(lastRequest, session, all, entries, deadlineNs, nowNs), actions);
       }
-    } finally {
-      lock.unlock();
     }
     actions.forEach(Runnable::run);
   }
@@ -156,20 +146,14 @@ final class NameServer {
   // ---- for people
 
   boolean isCrowded() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return leases.isCrowded();
-    } finally {
-      lock.unlock();
     }
   }
 
   List<NameLeases.Row> rows(int max) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return leases.rows(max, clock.nowNs());
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -182,11 +166,8 @@ final class NameServer {
 
   private void step(Step step) {
     List<Runnable> actions = new ArrayList<>();
-    lock.lock();
-    try {
+    synchronized (lock) {
       collect(step.run(leases), actions);
-    } finally {
-      lock.unlock();
     }
     actions.forEach(Runnable::run);
   }

@@ -13,7 +13,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -43,7 +42,7 @@ final class Checkpoints implements StateMachineStorage {
   private final Path directory;
   private final LiveStores stores;
   private final StateHealth health = new StateHealth();
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final TreeMap<TermIndex, Checkpoint> all = new TreeMap<>();
@@ -82,11 +81,8 @@ final class Checkpoints implements StateMachineStorage {
 
   /** All checkpoints, the newest first. */
   List<Checkpoint> list() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return List.copyOf(all.descendingMap().values());
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -135,11 +131,8 @@ final class Checkpoints implements StateMachineStorage {
     } else {
       DurableFiles.move(complete, target);
     }
-    lock.lock();
-    try {
+    synchronized (lock) {
       all.put(at, new Checkpoint(target, at));
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -149,12 +142,9 @@ final class Checkpoints implements StateMachineStorage {
 
   /** The newest checkpoint, or null. */
   Checkpoint newest() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Map.Entry<TermIndex, Checkpoint> last = all.lastEntry();
       return last == null ? null : last.getValue();
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -174,24 +164,18 @@ final class Checkpoints implements StateMachineStorage {
 
   /** Keeps a checkpoint until {@link #unpin}. Returns null if it does not exist. */
   Checkpoint pin(TermIndex at) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Checkpoint found = all.get(at);
       if (found != null) {
         pinned.add(at);
       }
       return found;
-    } finally {
-      lock.unlock();
     }
   }
 
   void unpin(TermIndex at) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       pinned.remove(at);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -222,8 +206,7 @@ final class Checkpoints implements StateMachineStorage {
 
   private List<Checkpoint> removeOld(int keep) {
     List<Checkpoint> old = new ArrayList<>();
-    lock.lock();
-    try {
+    synchronized (lock) {
       List<Checkpoint> oldestFirst = List.copyOf(all.values());
       for (Checkpoint each : oldestFirst.subList(0, Math.max(0, oldestFirst.size() - keep))) {
         if (!pinned.contains(each.termIndex())) {
@@ -231,8 +214,6 @@ final class Checkpoints implements StateMachineStorage {
           old.add(each);
         }
       }
-    } finally {
-      lock.unlock();
     }
     return old;
   }

@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.metadata.kv.KvStore;
 import java.io.IOException;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Holds the current generation of the master's database (I8).
@@ -16,7 +15,7 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>Guarded by its own lock.
  */
 public final class Generations implements AutoCloseable {
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private RocksKvStore current;
@@ -31,13 +30,10 @@ public final class Generations implements AutoCloseable {
   public void publish(RocksKvStore next) {
     RocksKvStore former;
     boolean late;
-    lock.lock();
-    try {
+    synchronized (lock) {
       late = closed;
       former = late ? next : current;
       current = late ? current : next;
-    } finally {
-      lock.unlock();
     }
     if (former != null) {
       former.close();
@@ -46,48 +42,36 @@ public final class Generations implements AutoCloseable {
 
   /** A snapshot of the current state; null before the first generation and after {@link #close}. */
   public KvStore.Snapshot snapshot() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return current == null ? null : current.snapshot();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The current generation, for checks of its files. It may close at any time. */
   public RocksKvStore current() throws IOException {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (current == null) {
         throw new IOException("the metadata store is closed");
       }
       return current;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The current generation, for its only writer. */
   public RocksKvStore writable() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Check.that(current != null, "no generation is open");
       return current;
-    } finally {
-      lock.unlock();
     }
   }
 
   @Override
   public void close() {
     RocksKvStore last;
-    lock.lock();
-    try {
+    synchronized (lock) {
       closed = true;
       last = current;
       current = null;
-    } finally {
-      lock.unlock();
     }
     if (last != null) {
       last.close();

@@ -12,7 +12,6 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Limits the bytes that all write buffers of a mount hold together. Writers that need more wait in
@@ -28,7 +27,7 @@ public final class BufferBudget {
 
   private record Waiter(long set, long bytes, CompletableFuture<Void> granted) {}
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
   private final long bytesMax;
   private final Waits waits;
 
@@ -52,25 +51,19 @@ public final class BufferBudget {
    */
   public void take(long set, long bytes, long timeoutNs) throws Outcome {
     Waiter waiter;
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (tryTake(set, bytes, waiters.isEmpty())) {
         return;
       }
       waiter = new Waiter(set, bytes, new CompletableFuture<>());
       waiters.add(waiter);
-    } finally {
-      lock.unlock();
     }
     if (waits.awaitCluster(waiter.granted, timeoutNs)) {
       return;
     }
     boolean gaveUp;
-    lock.lock();
-    try {
+    synchronized (lock) {
       gaveUp = waiters.remove(waiter);
-    } finally {
-      lock.unlock();
     }
     if (gaveUp) {
       throw new Outcome(ErrorCode.TIMED_OUT, "the write-back buffer stayed full");
@@ -100,8 +93,7 @@ public final class BufferBudget {
       return;
     }
     List<Waiter> granted = new ArrayList<>();
-    lock.lock();
-    try {
+    synchronized (lock) {
       count(set, -bytes);
       for (Iterator<Waiter> line = waiters.iterator(); line.hasNext(); ) {
         Waiter next = line.next();
@@ -110,18 +102,13 @@ public final class BufferBudget {
           granted.add(next);
         }
       }
-    } finally {
-      lock.unlock();
     }
     granted.forEach(waiter -> waiter.granted.complete(null));
   }
 
   long used() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return used;
-    } finally {
-      lock.unlock();
     }
   }
 }

@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Limits;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Keeps the buffer of one file as small as the members take in half a second. On a slow link, a
@@ -20,7 +19,7 @@ public final class WriteWindow {
   private static final long BYTES_MIN = 2L * Limits.PAYLOAD_BYTES_MAX;
   private static final CompletableFuture<Void> OPEN = CompletableFuture.completedFuture(null);
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private long bufferedBytes;
@@ -42,42 +41,32 @@ public final class WriteWindow {
 
   /** Whether the buffer has as many bytes as fit into one request. */
   public boolean fillsRequest() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return bufferedBytes >= Limits.PAYLOAD_BYTES_MAX;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The memory of the bytes that the members have not received. */
   public long bufferedBytes() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return bufferedBytes;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Only a stream is held back. Scattered writes wait in the buffer to be sent together. */
   public void onBuffered(Written write) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       bufferedBytes += write.grownBytes();
       if (write.requestReady() && isFull() && room.isDone()) {
         room = new CompletableFuture<>();
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The members have received these bytes, or they are lost. */
   public void onFreed(long bytes, long nowNs) {
     CompletableFuture<Void> awaited = OPEN;
-    lock.lock();
-    try {
+    synchronized (lock) {
       double spans = Math.max(0, nowNs - freedNs) / (double) SPAN_NS;
       recentBytes = recentBytes * StrictMath.exp(-spans) + (double) bytes;
       freedNs = nowNs;
@@ -86,8 +75,6 @@ public final class WriteWindow {
         awaited = room;
         room = OPEN;
       }
-    } finally {
-      lock.unlock();
     }
     awaited.complete(null);
   }

@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.wire.message.LeaseMode;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Chooses the ids of leases that are proposed with other requests (P14), and remembers recalls that
@@ -15,7 +14,7 @@ public final class PiggybackedLeases {
   private static final int RECALLED_MAX = 10_000;
   private static final int SLOTS = 1024;
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Long, Long> recalled = new HashMap<>();
@@ -46,15 +45,12 @@ public final class PiggybackedLeases {
    * @param inode of a file that is unknown here; 0 = the request creates it
    */
   public LeaseProposal propose(long inode, LeaseMode mode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       base++;
       inodesByProposal.put(base, inode);
       proposals.put(inode, base);
       used[slot(inode)] = base;
       return new LeaseProposal(base, mode, era);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -63,14 +59,11 @@ public final class PiggybackedLeases {
    * that file, unless another thread has found and used the file first.
    */
   public void onCreated(LeaseProposal proposal, long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (used[slot(inode)] < proposal.lease()
           && inodesByProposal.replace(proposal.lease(), 0L, inode)) {
         proposals.put(inode, proposal.lease());
       }
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -80,11 +73,8 @@ public final class PiggybackedLeases {
 
   /** The lease ids of a file that is opened now are above this one. */
   public long base() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return base;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -92,40 +82,30 @@ public final class PiggybackedLeases {
    * As {@link #base()}, but later proposals for other files do not outdate the one for this file.
    */
   public long base(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return proposals.getOrDefault(inode, base);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** As {@link #raise}. lockd may have replaced a proposed lease by one of those ids. */
   public void onForgotten(long inode, long lastLease) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       proposals.remove(inode);
       used[slot(inode)] = Math.max(used[slot(inode)], lastLease);
       raise(lastLease);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** A file is forgotten. Its last lease id was this one. */
   public void raise(long lastLease) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       base = Math.max(base, lastLease);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** An unknown lease was recalled. Returns whether its grant may be on its way. */
   public boolean onRecall(long inode, long lease) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (!inodesByProposal.containsKey(lease)) {
         return false;
       }
@@ -135,18 +115,13 @@ public final class PiggybackedLeases {
         era++;
       }
       return true;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The leases are lost, or lockd is a new one: all earlier proposals are void. */
   public void end() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       era++;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -154,16 +129,13 @@ public final class PiggybackedLeases {
    * The proposal has its answer. Returns whether a grant in it is valid. Once for each proposal.
    */
   public boolean take(LeaseProposal proposal, long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       boolean good = proposal.era() == era && recalled.getOrDefault(inode, 0L) < proposal.lease();
       proposals.remove(inodesByProposal.remove(proposal.lease()), proposal.lease());
       if (inodesByProposal.isEmpty()) {
         recalled.clear();
       }
       return good;
-    } finally {
-      lock.unlock();
     }
   }
 }

@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -104,7 +103,7 @@ public final class KernelSizes {
 
   private final Clock clock;
   private final Supplier<Set<Long>> openNodes;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Long, File> files = new HashMap<>();
@@ -127,8 +126,7 @@ public final class KernelSizes {
   /** A write of the kernel is under way, which ends at this offset. */
   public void writeBegins(long node, long end) {
     maybeForget();
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       file.writes++;
       file.low = Math.max(file.low, end);
@@ -137,8 +135,6 @@ public final class KernelSizes {
       if (!file.doubt) {
         file.heard = Math.max(file.heard, end);
       }
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -158,8 +154,7 @@ public final class KernelSizes {
    * @param formerSizeMax the file was at most this long before the write
    */
   public void writeEnded(long node, long end, long formerSizeMax) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       file.writes--;
       file.written = true;
@@ -172,54 +167,42 @@ public final class KernelSizes {
       file.heard = Math.max(file.heard, end);
       file.offer(file.heard);
       file.changed(clock.nowNs());
-    } finally {
-      lock.unlock();
     }
   }
 
   /** An answer tells the kernel this size. The kernel may ignore it. */
   public void told(long node, long size) {
     maybeForget();
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       file.news |= file.told == UNKNOWN || size > file.heard;
       if (file.told == UNKNOWN || file.reaches(size) || file.writes == 0 || size < file.told) {
         file.heard = size;
       }
       tell(file, size);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The kernel reads into its pages. */
   public void readBegins(long node) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       file(node).read = true;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether such a read has begun since the last call. */
   public boolean takeReads(long node) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       boolean read = file.read;
       file.read = false;
       return read;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** An answer brings the kernel these bytes. A short answer tells it the size. */
   public void read(long node, Range bytes, boolean endOfFile) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       if (!bytes.isEmpty()) {
         file.reaches(bytes.end());
@@ -227,8 +210,6 @@ public final class KernelSizes {
       if (endOfFile) {
         tell(file, bytes.end());
       }
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -241,8 +222,7 @@ public final class KernelSizes {
    * @param end the offset behind the bytes that were read
    */
   public boolean refusesReadAhead(long node, Range asked, long end) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       boolean refuses =
           (asked.offset() == end || Math.max(file.heard, file.told) > end)
@@ -252,8 +232,6 @@ public final class KernelSizes {
         file.refused.add(asked);
       }
       return refuses;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -271,34 +249,25 @@ public final class KernelSizes {
 
   /** Whether the kernel has heard of a smaller size only. If so, the pages are in doubt. */
   public boolean hasGrownElsewhere(long node, long size) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = files.get(node);
       return file != null && file.reaches(size);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The same, but also true if the file was forgotten before its open, or at a handover. */
   public boolean mayHaveGrownElsewhere(long node, long size) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return file(node).reaches(size);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** A program begins to change the file, so the kernel has had its earlier answers. */
   public void changeBegins(long node) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       file.news = false;
       file.announced = true;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -309,38 +278,29 @@ public final class KernelSizes {
    * @param realSize of the file now
    */
   public boolean mayBeOwn(long node, long size, long realSize) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       boolean outgrown = !file.news && size < file.heard;
       return !outgrown && (file.offered.contains(size) || (!file.announced && size <= realSize));
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether the write under way has to drop the pages. True once for each doubt. */
   public boolean takeDoubt(long node) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       boolean doubt = file.doubt;
       file.doubt = false;
       return doubt;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The kernel has taken this size while no other write could be under way. */
   public void settled(long node, long size) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       file.heard = size;
       tell(file, size);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -351,69 +311,51 @@ public final class KernelSizes {
    *     changed since
    */
   public boolean mayIgnore(long node, long size, long askedNs) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       boolean changes = file.writes > 0 || file.hasChangedSince(askedNs - RECENT_NS);
       // A size that is news may be overtaken by an older answer.
       return (changes || size > file.told) && size > file.least;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether the kernel may know a larger size. */
   public boolean mayKnowMore(long node, long size) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = files.get(node);
       return file == null || Math.max(file.heard, file.told) > size;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The kernel now knows at least this size. */
   public void raised(long node, long size) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       file.least = Math.max(file.least, size);
       file.high = Math.max(file.high, size);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The kernel takes this size, whatever it has known. */
   public void imposed(long node, long size) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       file.low = size;
       file.high = size;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether the kernel may take this offset for the end. To be asked before the write begins. */
   public boolean mayEndAt(long node, long offset) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       File file = file(node);
       return offset >= file.low && (file.told == UNKNOWN || offset <= file.high);
-    } finally {
-      lock.unlock();
     }
   }
 
   int count() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return files.size();
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -434,15 +376,12 @@ public final class KernelSizes {
       return;
     }
     Set<Long> open = openNodes.get();
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (full) {
         forgetSome(open);
         forgetAt = Math.max(FILES_MAX, 2 * files.size());
         full = false;
       }
-    } finally {
-      lock.unlock();
     }
   }
 

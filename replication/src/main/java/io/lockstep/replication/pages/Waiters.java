@@ -5,7 +5,6 @@ import io.lockstep.core.Range;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The reads and writes of callers that wait for a lease of one file. Each is added before the agent
@@ -14,7 +13,7 @@ import java.util.concurrent.locks.ReentrantLock;
 public final class Waiters {
   private record Waiter(Range range, boolean write) {}
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final IdentityHashMap<Object, Waiter> waiters = new IdentityHashMap<>(1);
@@ -28,34 +27,25 @@ public final class Waiters {
   }
 
   private void add(Object who, Waiter waiter) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       waiters.put(who, waiter);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Returns false if the operation does not wait. */
   public boolean remove(Object who) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return waiters.remove(who) != null;
-    } finally {
-      lock.unlock();
     }
   }
 
   public WaitingRequests snapshot() {
     List<Range> reads = new ArrayList<>();
     List<Range> writes = new ArrayList<>();
-    lock.lock();
-    try {
+    synchronized (lock) {
       for (Waiter waiter : waiters.values()) {
         (waiter.write ? writes : reads).add(waiter.range);
       }
-    } finally {
-      lock.unlock();
     }
     return new WaitingRequests(reads, writes);
   }

@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +50,7 @@ public final class WritesUnderWay {
     }
   }
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final List<Write> writes = new ArrayList<>();
@@ -61,23 +60,17 @@ public final class WritesUnderWay {
 
   public Write begin(long offset, long length) {
     Write write = new Write(offset, length);
-    lock.lock();
-    try {
+    synchronized (lock) {
       writes.add(write);
       watches.forEach(watch -> watch.see(write));
-    } finally {
-      lock.unlock();
     }
     return write;
   }
 
   /** The write returns to its caller now, with or without success. */
   public void end(Write write) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       writes.remove(write);
-    } finally {
-      lock.unlock();
     }
     write.end.complete(null);
   }
@@ -85,12 +78,9 @@ public final class WritesUnderWay {
   /** A read of these bytes begins. {@link #unwatch} must follow. */
   public Watch watch(long offset, long length) {
     Watch watch = new Watch(offset, length);
-    lock.lock();
-    try {
+    synchronized (lock) {
       writes.forEach(watch::see);
       watches.add(watch);
-    } finally {
-      lock.unlock();
     }
     return watch;
   }
@@ -100,11 +90,8 @@ public final class WritesUnderWay {
    * completes when all of them have ended, which may be so already.
    */
   public @Nullable CompletableFuture<Void> unwatch(Watch watch) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       watches.remove(watch);
-    } finally {
-      lock.unlock();
     }
     return watch.ends.isEmpty()
         ? null

@@ -5,7 +5,6 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,7 +53,7 @@ public final class ChunkCache {
 
   private final long bytesMax;
   private final int chunkBytesMin;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Key, Chunk> chunks = new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
@@ -95,18 +94,14 @@ public final class ChunkCache {
   }
 
   @Nullable Chunk get(Key key) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return chunks.get(key);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** As {@link #get}, but slow, and does not count as a use. */
   @Nullable Chunk peek(Key key) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (chunks.containsKey(key)) {
         for (Map.Entry<Key, Chunk> each : chunks.entrySet()) {
           if (each.getKey().equals(key)) {
@@ -115,14 +110,11 @@ public final class ChunkCache {
         }
       }
       return null;
-    } finally {
-      lock.unlock();
     }
   }
 
   void put(Key key, Chunk chunk) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Chunk replaced = chunks.put(key, chunk);
       sizeBytes += weight(chunk);
       if (replaced != null) {
@@ -132,8 +124,6 @@ public final class ChunkCache {
         onLeft(oldest.next());
         oldest.remove();
       }
-    } finally {
-      lock.unlock();
     }
   }
 

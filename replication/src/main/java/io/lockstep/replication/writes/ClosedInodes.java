@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The files that this mount has written and closed lately. Bytes that are reported for a deleted
@@ -16,7 +15,7 @@ import java.util.concurrent.locks.ReentrantLock;
 public final class ClosedInodes {
   private static final int COUNT_MAX = 4096;
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   /** Whether the master has confirmed the close, by inode; the oldest first. */
   @GuardedBy("lock")
@@ -34,23 +33,17 @@ public final class ClosedInodes {
   }
 
   public void onClosed(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       confirmed.put(inode, false);
       if (confirmed.size() > COUNT_MAX) {
         confirmed.remove(confirmed.keySet().iterator().next());
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   public void onOpened(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       confirmed.remove(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -62,34 +55,25 @@ public final class ClosedInodes {
   }
 
   boolean contains(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return confirmed.containsKey(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   public List<Long> unconfirmed() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return confirmed.entrySet().stream()
           .filter(entry -> !entry.getValue())
           .map(Map.Entry::getKey)
           .toList();
-    } finally {
-      lock.unlock();
     }
   }
 
   public void onConfirmed(List<Long> inodes) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       for (long inode : inodes) {
         confirmed.replace(inode, true);
       }
-    } finally {
-      lock.unlock();
     }
   }
 }

@@ -15,7 +15,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Threads that read one master as fast as they can. Each answer must be the old state or the new
@@ -62,7 +61,7 @@ final class StateReaders {
   private final ReadDirectoryReply before;
   private final ReadDirectoryReply after;
   private final List<Thread> threads = new ArrayList<>();
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private Seen seen = Seen.NOTHING;
@@ -90,11 +89,8 @@ final class StateReaders {
   }
 
   Seen seen() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return seen;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -155,21 +151,15 @@ final class StateReaders {
               + after.getEntriesCount()
               + " names");
     } else {
-      lock.lock();
-      try {
+      synchronized (lock) {
         seen = seen.plus(isFresh, waitNs);
-      } finally {
-        lock.unlock();
       }
     }
   }
 
   private void onPartial(String what) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       seen = seen.plusPartial(what);
-    } finally {
-      lock.unlock();
     }
   }
 }

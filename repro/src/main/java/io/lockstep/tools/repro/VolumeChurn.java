@@ -23,7 +23,6 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Creates and deletes volumes of one replica from several threads. Between the two, it asks the
@@ -46,7 +45,7 @@ final class VolumeChurn {
   private final AdminConnection peers;
   private final Path replicas;
   private final List<Thread> threads = new ArrayList<>();
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
   private volatile boolean running = true;
 
   @GuardedBy("lock")
@@ -72,11 +71,8 @@ final class VolumeChurn {
   }
 
   Seen seen() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return seen;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -107,16 +103,13 @@ final class VolumeChurn {
   }
 
   private void add(int created, int lost, int refused, String what) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       seen =
           new Seen(
               seen.created() + created,
               seen.lost() + lost,
               seen.refused() + refused,
               seen.first().isEmpty() ? what : seen.first());
-    } finally {
-      lock.unlock();
     }
   }
 

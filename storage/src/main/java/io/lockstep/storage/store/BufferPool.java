@@ -5,7 +5,6 @@ import io.lockstep.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Keeps direct buffers of a few sizes for reuse by reads. Larger buffers are allocated and left to
@@ -15,7 +14,7 @@ public final class BufferPool {
   private static final int[] SIZES = {16 << 10, 144 << 10, (1 << 20) + (16 << 10)};
   private static final int[] KEPT_MAX = {64, 32, 8};
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final ArrayDeque<ByteBuffer>[] free = newQueues();
@@ -35,14 +34,11 @@ public final class BufferPool {
     if (index < 0) {
       return ByteBuffer.allocateDirect(bytes);
     }
-    lock.lock();
-    try {
+    synchronized (lock) {
       ByteBuffer buffer = free[index].poll();
       if (buffer != null) {
         return buffer.clear();
       }
-    } finally {
-      lock.unlock();
     }
     return ByteBuffer.allocateDirect(SIZES[index]);
   }
@@ -52,13 +48,10 @@ public final class BufferPool {
     if (index < 0 || buffer.capacity() != SIZES[index]) {
       return;
     }
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (free[index].size() < KEPT_MAX[index]) {
         free[index].push(buffer);
       }
-    } finally {
-      lock.unlock();
     }
   }
 

@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 
 /**
@@ -44,7 +43,7 @@ public final class DiskSpace {
   private final FullWarning warning = new FullWarning();
   private volatile long capacityBytes;
   private final long reserveBytes;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private long freeBytes;
@@ -138,11 +137,8 @@ public final class DiskSpace {
 
   /** The space used by all files on the disk, when the disk was last asked. */
   public long usedBytes() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return usedBytes;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -247,8 +243,7 @@ public final class DiskSpace {
 
   /** The free space after {@code taking} more bytes. */
   private long free(long taking, long nowNs) throws IOException {
-    lock.lock();
-    try {
+    synchronized (lock) {
       freeBytes -= taking;
       boolean near = freeBytes < 2 * reserveBytes && nowNs - askedAtNs > FRESH_NS / 20;
       if (!asked || near || nowNs - askedAtNs > FRESH_NS) {
@@ -260,8 +255,6 @@ public final class DiskSpace {
         asked = true;
       }
       return freeBytes;
-    } finally {
-      lock.unlock();
     }
   }
 }

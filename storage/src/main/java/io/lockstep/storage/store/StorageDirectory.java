@@ -19,7 +19,6 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.UUID;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The data directory of one daemon. Records which daemon and cluster it belongs to and how often
@@ -54,7 +53,7 @@ public final class StorageDirectory implements AutoCloseable {
   private final DirectoryLock held;
   private final UUID daemon;
   private volatile long incarnation;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private long cluster;
@@ -296,11 +295,8 @@ public final class StorageDirectory implements AutoCloseable {
 
   /** 0 until a master has answered. */
   public long cluster() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return cluster;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -318,11 +314,8 @@ public final class StorageDirectory implements AutoCloseable {
     } catch (IOException e) {
       throw unusable(root, "cannot be written", e);
     }
-    lock.lock();
-    try {
+    synchronized (lock) {
       cluster = joined;
-    } finally {
-      lock.unlock();
     }
   }
 

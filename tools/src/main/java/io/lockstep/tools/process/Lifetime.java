@@ -10,7 +10,6 @@ import java.util.Deque;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +28,7 @@ public final class Lifetime {
 
   private static final AtomicBoolean STOPPING = new AtomicBoolean();
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Deque<AutoCloseable> opened = new ArrayDeque<>();
@@ -95,11 +94,8 @@ public final class Lifetime {
 
   /** Closes {@code resource} at shutdown, before all resources that were added earlier. */
   public <T extends AutoCloseable> T closes(T resource) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       opened.push(resource);
-    } finally {
-      lock.unlock();
     }
     return resource;
   }
@@ -153,11 +149,8 @@ public final class Lifetime {
   }
 
   private AutoCloseable next() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return opened.poll();
-    } finally {
-      lock.unlock();
     }
   }
 

@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Tracks which writes of one block a read may return. A write is overwritten when another write
@@ -31,7 +30,7 @@ final class BlockHistory {
     private boolean overlapped;
   }
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final List<Write> writes = new ArrayList<>();
@@ -49,8 +48,7 @@ final class BlockHistory {
   }
 
   Write beginWrite(BlockStamp stamp) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       clock++;
       Write write = new Write(stamp, clock);
       writes.add(write);
@@ -59,26 +57,20 @@ final class BlockHistory {
         read.overlapped = true;
       }
       return write;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The write returned without an error. */
   void endWrite(Write write) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       clock++;
       write.ended = clock;
       writes.removeIf(other -> other.ended < write.began);
-    } finally {
-      lock.unlock();
     }
   }
 
   Read beginRead() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Read read = new Read();
       for (Write write : writes) {
         read.expected.add(write.stamp);
@@ -86,8 +78,6 @@ final class BlockHistory {
       }
       reads.add(read);
       return read;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -98,8 +88,7 @@ final class BlockHistory {
    * @param found the stamp in the block; null = damaged
    */
   String endRead(Read read, BlockStamp found) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       reads.remove(read);
       if (found == null) {
         return read.overlapped ? null : "is damaged";
@@ -107,17 +96,12 @@ final class BlockHistory {
       return read.expected.contains(found)
           ? null
           : "is " + found + ", expected one of " + read.expected;
-    } finally {
-      lock.unlock();
     }
   }
 
   void abandonRead(Read read) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       reads.remove(read);
-    } finally {
-      lock.unlock();
     }
   }
 }

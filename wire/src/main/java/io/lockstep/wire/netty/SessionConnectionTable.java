@@ -9,7 +9,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Keeps the connections of each session in order (P11): a newer connection is admitted only when
@@ -46,7 +45,7 @@ public class SessionConnectionTable {
     final Set<Line> lines = new LinkedHashSet<>();
   }
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Key, Session> sessions = new LinkedHashMap<>();
@@ -63,8 +62,7 @@ public class SessionConnectionTable {
   boolean enter(String scope, long session, long number, Line line) {
     Key key = new Key(scope, session);
     List<Line> older;
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session entry = sessions.remove(key);
       boolean isOld = entry != null && Long.compareUnsigned(number, entry.newest) <= 0;
       if (entry == null) {
@@ -80,8 +78,6 @@ public class SessionConnectionTable {
       entry.newestLine = line;
       entry.waiting = !older.isEmpty();
       entry.lines.add(line);
-    } finally {
-      lock.unlock();
     }
     if (older.isEmpty()) {
       line.admitted();
@@ -113,8 +109,7 @@ public class SessionConnectionTable {
   @SuppressWarnings("ReferenceEquality") // Only this very connection counts.
   void finished(String scope, long session, Line line) {
     Line next = null;
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session entry = sessions.get(new Key(scope, session));
       if (entry != null && entry.lines.remove(line)) {
         if (entry.newestLine == line) {
@@ -125,8 +120,6 @@ public class SessionConnectionTable {
           next = entry.newestLine;
         }
       }
-    } finally {
-      lock.unlock();
     }
     if (next != null) {
       next.admitted();

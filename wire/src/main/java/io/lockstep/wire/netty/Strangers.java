@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.netty.channel.Channel;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The connections of a server that have proved nothing yet. There is room for a limited number: a
@@ -15,7 +14,7 @@ import java.util.concurrent.locks.ReentrantLock;
  */
 final class Strangers {
   private final int max;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final LinkedHashSet<Channel> oldestFirst = new LinkedHashSet<>();
@@ -26,8 +25,7 @@ final class Strangers {
 
   /** Adds a connection. Returns the one that has to be closed for it, or null. */
   Channel enter(Channel connection) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       oldestFirst.add(connection);
       if (oldestFirst.size() <= max) {
         return null;
@@ -36,27 +34,19 @@ final class Strangers {
       Channel closed = oldest.next();
       oldest.remove();
       return closed;
-    } finally {
-      lock.unlock();
     }
   }
 
   int count() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return oldestFirst.size();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The connection is closed, or has proved who it is. */
   void leave(Channel connection) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       oldestFirst.remove(connection);
-    } finally {
-      lock.unlock();
     }
   }
 }

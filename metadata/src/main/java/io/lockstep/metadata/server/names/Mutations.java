@@ -38,7 +38,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 
 /**
@@ -70,7 +69,7 @@ public final class Mutations {
   private final Lockd lockd;
   private final LongSupplier lockdTerm;
   private final RoomGate room;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Id, List<Responder>> answering = new HashMap<>();
@@ -214,8 +213,7 @@ public final class Mutations {
 
   private boolean isRepeat(Id id, Responder responder) {
     Responder surplus = null;
-    lock.lock();
-    try {
+    synchronized (lock) {
       List<Responder> first = answering.get(id);
       if (first == null) {
         List<Responder> waiting = new ArrayList<>();
@@ -225,8 +223,6 @@ public final class Mutations {
       }
       first.add(responder);
       surplus = first.size() > REPEATS_MAX ? first.removeFirst() : null;
-    } finally {
-      lock.unlock();
     }
     if (surplus != null) {
       surplus.fail(ErrorCode.BUSY, "the request was repeated too often");
@@ -238,8 +234,7 @@ public final class Mutations {
 
   /** Called on the updater thread, before queries can read what the entry has changed. */
   public void onExecuted(LogEntry entry, List<Reply> replies) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       for (int i = 0; i < replies.size(); i++) {
         LogOperation operation = entry.getOperations(i);
         Id id = new Id(operation.getSession(), operation.getSequence());
@@ -248,8 +243,6 @@ public final class Mutations {
           executed.computeIfAbsent(id, same -> pending.begin(operation.getMutation()));
         }
       }
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -361,11 +354,8 @@ public final class Mutations {
   private void onDelegated(Id id, long directory, DelegateReply.Builder granted) {
     Set<Long> directories = new LinkedHashSet<>(granted.getAlsoList());
     directories.add(directory);
-    lock.lock();
-    try {
+    synchronized (lock) {
       granted.setRecallPending(!Collections.disjoint(unrecalled.keySet(), directories));
-    } finally {
-      lock.unlock();
     }
     lockd.recallNames(
         id.session,
@@ -469,26 +459,20 @@ public final class Mutations {
   }
 
   private void countUnrecalled(Set<Long> directories, int more) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       for (long directory : directories) {
         unrecalled.merge(
             directory, more, (before, added) -> before + added == 0 ? null : before + added);
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   private void answer(Id id, Reply reply) {
     List<Responder> all;
     PendingNames.Change change;
-    lock.lock();
-    try {
+    synchronized (lock) {
       all = answering.remove(id);
       change = executed.remove(id);
-    } finally {
-      lock.unlock();
     }
     all.forEach(responder -> responder.reply(reply));
     if (change != null) {

@@ -13,7 +13,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -77,7 +76,7 @@ public final class OpenTable {
   private final long reserve;
 
   private final ProgramTable programs = new ProgramTable();
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final Map<Long, Session> sessions = new HashMap<>();
@@ -122,8 +121,7 @@ public final class OpenTable {
   public void begin(Collection<Party> open) {
     programs.clear();
     open.forEach(party -> programs.add(party, 0));
-    lock.lock();
-    try {
+    synchronized (lock) {
       sessions.clear();
       estates.clear();
       openings.clear();
@@ -131,19 +129,14 @@ public final class OpenTable {
       condemned.clear();
       shares.clear();
       open.forEach(party -> sessions.put(party.session(), new Session(party)));
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Adds a new session, which has nothing open. */
   public void add(Party party) {
     programs.add(party, 0);
-    lock.lock();
-    try {
+    synchronized (lock) {
       sessions.computeIfAbsent(party.session(), key -> new Session(party)).complete = true;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -155,8 +148,7 @@ public final class OpenTable {
    */
   public void inherit(Party party, long replaced) {
     programs.add(party, replaced);
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session next = new Session(party);
       if (sessions.putIfAbsent(party.session(), next) != null) {
         return;
@@ -171,16 +163,13 @@ public final class OpenTable {
         }
         next.overflowed = former.overflowed;
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Adds inodes that a session reports as open; {@code complete} = it has reported all. */
   public void tell(long id, Collection<Long> inodes, boolean complete) {
     boolean overflows = false;
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session != null && !session.complete) {
         for (long inode : inodes) {
@@ -191,8 +180,6 @@ public final class OpenTable {
           leaveAll(session, session.inherited);
         }
       }
-    } finally {
-      lock.unlock();
     }
     maybeWarn(overflows, id);
   }
@@ -208,36 +195,27 @@ public final class OpenTable {
 
   /** Whether the session has reported all its open inodes. */
   public boolean isComplete(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null || session.complete;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether the open inodes of every session are known. */
   public boolean isComplete() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return sessions.values().stream().allMatch(Session::isKnown);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** False if the session is known not to have the inode open. */
   public boolean mayBeOpen(long id, long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null
           || !session.complete
           || session.overflowed
           || session.inodes.contains(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -260,18 +238,14 @@ public final class OpenTable {
 
   /** Whether the session may open a further file. True if it has ended: others tell it so. */
   public boolean hasRoom(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null || shares.room(session.party) > reserve;
-    } finally {
-      lock.unlock();
     }
   }
 
   public Opening open(long id, long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session == null || condemned.contains(inode)) {
         return Opening.REFUSED;
@@ -285,16 +259,13 @@ public final class OpenTable {
       }
       enter(session, inode);
       return Opening.NEW;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Opens a file that the log has made. False if it is being deleted, or the session has ended. */
   public boolean tryOpenCreated(long id, long inode) {
     boolean overflows;
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session == null || condemned.contains(inode)) {
         return false;
@@ -303,8 +274,6 @@ public final class OpenTable {
         session.repeated.add(inode);
       }
       overflows = keep(session, inode);
-    } finally {
-      lock.unlock();
     }
     maybeWarn(overflows, id);
     return true;
@@ -312,20 +281,16 @@ public final class OpenTable {
 
   /** Undoes a NEW opening, unless a repeat of its request may have succeeded. */
   public void onOpenFailed(long id, long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session != null && !session.repeated.contains(inode)) {
         close(id, List.of(inode));
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   public void close(long id, Collection<Long> inodes) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session != null) {
         for (long inode : inodes) {
@@ -335,60 +300,46 @@ public final class OpenTable {
           }
         }
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Keeps the files of an expired session, which may be unknown here, until {@link #remove}. */
   public void keepForHeir(Party party) {
     programs.remove(party.session());
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.remove(party.session());
       estates.putIfAbsent(party.session(), session == null ? new Session(party) : session);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The expired sessions whose files are kept. */
   List<Long> estates() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return List.copyOf(estates.keySet());
-    } finally {
-      lock.unlock();
     }
   }
 
   /** The volumes in which any inode may be open: an estate has never reported, or too many. */
   public Set<Long> unknownVolumes() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return Stream.concat(
               estates.values().stream().filter(estate -> !estate.isKnown() || estate.overflowed),
               sessions.values().stream().filter(session -> session.overflowed))
           .map(session -> session.party.volume())
           .collect(Collectors.toSet());
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Removes a session that has ended. */
   public void remove(long id) {
     programs.remove(id);
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session estate = estates.remove(id);
       Session session = estate == null ? sessions.remove(id) : estate;
       if (session != null) {
         leaveAll(session, session.inodes);
         leaveAll(session, session.inherited);
       }
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -397,48 +348,36 @@ public final class OpenTable {
    * if a session has it open, or may have.
    */
   public boolean tryCondemn(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       boolean told = sessions.values().stream().allMatch(Session::isKnown);
       return told
           && !openings.containsKey(inode)
           && !linking.containsKey(inode)
           && condemned.add(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Keeps a temporary file until {@link #endLink}. False if the inode is being deleted. */
   public boolean tryBeginLink(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (condemned.contains(inode)) {
         return false;
       }
       linking.merge(inode, 1, Integer::sum);
       return true;
-    } finally {
-      lock.unlock();
     }
   }
 
   public void endLink(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       linking.computeIfPresent(inode, (key, count) -> count == 1 ? null : count - 1);
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Removes the mark of {@link #tryCondemn}: the inode was deleted, or could not be. */
   public void absolve(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       condemned.remove(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -449,25 +388,19 @@ public final class OpenTable {
    * @param level the highest feature level that its mount knows
    */
   public int leaseBudget(long id, int level, int leasesMax) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session own = sessions.get(id);
       long ofOthers = opened - (own == null ? 0 : own.inodes.size());
       long keptMax = keptMax(leasesMax);
       int budget = (int) Math.max(keptMax / Math.max(1, sessions.size()), keptMax - ofOthers);
       return level < FeatureLevel.FIFTH ? Math.min(budget, OLD_MOUNT_LEASES_MAX) : budget;
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Whether {@link #leaseBudget} keeps mounts from caching more files. */
   public boolean isCrowded(int leasesMax) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return opened > keptMax(leasesMax) / 16 * 15;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -482,24 +415,18 @@ public final class OpenTable {
   }
 
   public void onKept(long id, int count) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       if (session != null) {
         session.kept = Math.max(0, count);
       }
-    } finally {
-      lock.unlock();
     }
   }
 
   public int openCount(long id) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       Session session = sessions.get(id);
       return session == null ? 0 : Math.max(0, session.inodes.size() - session.kept);
-    } finally {
-      lock.unlock();
     }
   }
 

@@ -32,7 +32,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Executor;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -94,7 +93,7 @@ public final class DiskAgent {
   private final ChangeOrder<DiskOperation> changeOrder = new ChangeOrder<>(this::resume);
   private int batchSize;
 
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   private volatile CopyFinder otherCopies;
 
@@ -224,23 +223,17 @@ public final class DiskAgent {
 
   /** Runs a step on a borrowed agent, unless it would overtake the inbox, or follow the end. */
   private boolean tryAsBatch(BooleanSupplier step) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (scheduled || ended) {
         return false;
       }
       draining = true;
-    } finally {
-      lock.unlock();
     }
     try {
       return step.getAsBoolean();
     } finally {
-      lock.lock();
-      try {
+      synchronized (lock) {
         draining = false;
-      } finally {
-        lock.unlock();
       }
     }
   }
@@ -265,8 +258,7 @@ public final class DiskAgent {
   }
 
   private boolean offer(DiskOperation operation, @Nullable String party) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (party != null && !inboxShares.tryTake(party, 1)) {
         return false;
       }
@@ -276,8 +268,6 @@ public final class DiskAgent {
         return true;
       }
       scheduled = true;
-    } finally {
-      lock.unlock();
     }
     // At most one drain is under way, so that this cannot fill the agent's own inbox.
     if (!agent.execute(this::drain)) {
@@ -378,18 +368,14 @@ public final class DiskAgent {
   }
 
   private int inboxSize() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       return inbox.size();
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Null after the end. */
   private @Nullable List<DiskOperation> take() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (ended) {
         return null;
       }
@@ -405,8 +391,6 @@ public final class DiskAgent {
         taken.add(next);
       }
       return taken;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -424,13 +408,10 @@ public final class DiskAgent {
       LOG.error("checksums cannot be stored: {}", e.getMessage());
     } finally {
       boolean more;
-      lock.lock();
-      try {
+      synchronized (lock) {
         more = !inbox.isEmpty();
         scheduled = more;
         draining = false;
-      } finally {
-        lock.unlock();
       }
       if (more && !agent.execute(this::drain)) {
         agent.schedule(0, this::drain);
@@ -489,15 +470,12 @@ public final class DiskAgent {
    * @return whether every change that this agent has ever confirmed is durable (P3)
    */
   public boolean trySyncAtEnd() {
-    lock.lock();
-    try {
+    synchronized (lock) {
       ended = true;
       if (draining) {
         // The agent hangs in the disk, and still owns its objects.
         return false;
       }
-    } finally {
-      lock.unlock();
     }
     return syncs.trySyncAll();
   }

@@ -7,7 +7,6 @@ import io.lockstep.storage.store.OccupiedBlocks;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SyncObjectsReply;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +17,7 @@ public final class BatchReply {
   private final Replica replica;
   private final Responder responder;
   private final boolean failWhole;
-  private final ReentrantLock lock = new ReentrantLock();
+  private final Object lock = new Object();
 
   @GuardedBy("lock")
   private final SyncObjectsReply.Builder body = SyncObjectsReply.newBuilder();
@@ -48,32 +47,25 @@ public final class BatchReply {
 
   /** Must be called before the outcome of the same object. */
   void noteAllocated(long inode, OccupiedBlocks.Total total) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       body.addAllocated(
           SyncObjectsReply.Allocated.newBuilder()
               .setInode(inode)
               .setBytes(total.bytes())
               .setAtMost(total.atMost()));
-    } finally {
-      lock.unlock();
     }
   }
 
   /** Must be called before the outcome of the same object. */
   void noteSkipped(long inode) {
-    lock.lock();
-    try {
+    synchronized (lock) {
       body.addSkipped(inode);
-    } finally {
-      lock.unlock();
     }
   }
 
   void onOutcome(long inode, ErrorCode code, String message) {
     Reply answer = null;
-    lock.lock();
-    try {
+    synchronized (lock) {
       if (!code.isOk()) {
         body.addFailures(
             SyncObjectsReply.Failure.newBuilder().setInode(inode).setCode(code.number()));
@@ -93,8 +85,6 @@ public final class BatchReply {
                 .setSyncObjects(body)
                 .build();
       }
-    } finally {
-      lock.unlock();
     }
     if (answer != null) {
       responder.reply(answer);
