@@ -204,36 +204,41 @@ final class FileLockService {
 
   private void push(List<FileLockEffect> effects) {
     for (FileLockEffect effect : effects) {
-      if (effect instanceof FileLockEffect.Tell it) {
-        counters.add("file_lock_waits_settled");
-        pushers.push(
-            it.session(),
-            Push.newBuilder()
-                .setLockSettled(
-                    LockSettled.newBuilder()
-                        .setOperation(it.operation())
-                        .setCode(it.code().number())
-                        .setLockdTerm(term)
-                        .setPosition(table.position(it.session(), it.operation())))
-                .build());
-      } else if (effect instanceof FileLockEffect.Recall it) {
-        counters.add("file_lock_recalls");
-        RecallLocks.Builder recall = RecallLocks.newBuilder().setInode(it.inode()).setId(it.id());
-        recall.setLockdTerm(term).setContended(it.contended());
-        pushers.push(it.session(), Push.newBuilder().setRecallLocks(recall).build());
-      } else if (effect instanceof FileLockEffect.TellLost it) {
-        counters.add("file_locks_cleared");
-        pushers.push(
-            it.session(),
-            Push.newBuilder()
-                .setLocksLost(
-                    LocksLost.newBuilder()
-                        .setInode(it.inode())
-                        .setFlock(it.flock())
-                        .setOwner(it.owner())
-                        .setLockdTerm(term)
-                        .setPosition(it.position()))
-                .build());
+      switch (effect) {
+        case FileLockEffect.Tell it -> {
+          counters.add("file_lock_waits_settled");
+          pushers.push(
+              it.session(),
+              Push.newBuilder()
+                  .setLockSettled(
+                      LockSettled.newBuilder()
+                          .setOperation(it.operation())
+                          .setCode(it.code().number())
+                          .setLockdTerm(term)
+                          .setPosition(table.position(it.session(), it.operation())))
+                  .build());
+        }
+        case FileLockEffect.Recall it -> {
+          counters.add("file_lock_recalls");
+          RecallLocks.Builder recall = RecallLocks.newBuilder().setInode(it.inode()).setId(it.id());
+          recall.setLockdTerm(term).setContended(it.contended());
+          pushers.push(it.session(), Push.newBuilder().setRecallLocks(recall).build());
+        }
+        case FileLockEffect.TellLost it -> {
+          counters.add("file_locks_cleared");
+          pushers.push(
+              it.session(),
+              Push.newBuilder()
+                  .setLocksLost(
+                      LocksLost.newBuilder()
+                          .setInode(it.inode())
+                          .setFlock(it.flock())
+                          .setOwner(it.owner())
+                          .setLockdTerm(term)
+                          .setPosition(it.position()))
+                  .build());
+        }
+        case FileLockEffect.Answer _ -> {} // A reply, not a push.
       }
     }
   }

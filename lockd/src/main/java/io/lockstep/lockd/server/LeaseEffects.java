@@ -227,7 +227,8 @@ final class LeaseEffects {
       case LeaseEffect.AnswerCondemn it ->
           requests.remove(it.request()).accept(it.code(), it.token());
       case LeaseEffect.SizeOwner it -> sizeOwners.set(it.inode(), it.session());
-      default -> throw Check.unreachable("effect %s", effect);
+      case LeaseEffect.RecallNames _, LeaseEffect.NoticeNames _, LeaseEffect.AnswerChange _ ->
+          throw Check.unreachable("effect %s", effect);
     }
   }
 

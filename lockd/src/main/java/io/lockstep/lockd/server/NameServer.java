@@ -1,6 +1,7 @@
 package io.lockstep.lockd.server;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.core.Check;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.lockd.lease.LeaseEffect;
@@ -181,25 +182,26 @@ final class NameServer {
 
   @GuardedBy("lock")
   private Runnable action(LeaseEffect effect) {
-    if (effect instanceof LeaseEffect.AnswerChange it) {
-      Consumer<ErrorCode> then = waiting.remove(it.request());
-      return () -> then.accept(it.code());
-    }
-    if (effect instanceof LeaseEffect.RecallNames it) {
-      return push(
-          it.session(), RecallNames.newBuilder().setDirectory(it.directory()).setLease(it.lease()));
-    }
-    if (effect instanceof LeaseEffect.NoticeNames it) {
-      return push(
-          it.session(),
-          RecallNames.newBuilder()
-              .setDirectory(it.directory())
-              .setLease(it.lease())
-              .setNotice(it.notice())
-              .setChanged(it.changed()));
-    }
-    LeaseEffect.AskEndSession it = (LeaseEffect.AskEndSession) effect;
-    return () -> onStubborn.accept(it);
+    return switch (effect) {
+      case LeaseEffect.AnswerChange it -> {
+        Consumer<ErrorCode> then = waiting.remove(it.request());
+        yield () -> then.accept(it.code());
+      }
+      case LeaseEffect.RecallNames it ->
+          push(
+              it.session(),
+              RecallNames.newBuilder().setDirectory(it.directory()).setLease(it.lease()));
+      case LeaseEffect.NoticeNames it ->
+          push(
+              it.session(),
+              RecallNames.newBuilder()
+                  .setDirectory(it.directory())
+                  .setLease(it.lease())
+                  .setNotice(it.notice())
+                  .setChanged(it.changed()));
+      case LeaseEffect.AskEndSession it -> () -> onStubborn.accept(it);
+      default -> throw Check.unreachable("%s is no effect on names", effect);
+    };
   }
 
   /** If the message gets lost, the recall is repeated. */

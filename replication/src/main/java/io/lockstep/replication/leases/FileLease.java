@@ -693,26 +693,23 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   private void execute(LockEffect effect) {
-    if (effect instanceof LockEffect.Start start) {
-      onStart(start);
-    } else if (effect instanceof LockEffect.Fail fail) {
-      ops.fail(fail.tx(), fail.code());
-    } else if (effect instanceof LockEffect.SendAcquire acquire) {
-      busy.onAsked(acquire.lease(), acquire.mode());
-      lockd.acquire(this, acquire.lease(), acquire.mode());
-    } else if (effect instanceof LockEffect.SendRelease release) {
-      onSendRelease(release);
-    } else if (effect instanceof LockEffect.ArmTimer arm) {
-      onArmTimer(arm);
-    } else if (effect instanceof LockEffect.CancelTimer) {
-      timer.cancel();
-    } else if (effect instanceof LockEffect.PostOp postOp) {
-      user.onCycleEnded(suspension.token(postOp.token()), postOp.cycle());
-    } else if (effect instanceof LockEffect.WriteBack) {
-      user.endBuffering();
-    } else if (effect instanceof LockEffect.Drop) {
-      session.counters().add(Counters.Phase.LEASES_LOST);
-      user.onLost();
+    switch (effect) {
+      case LockEffect.Start start -> onStart(start);
+      case LockEffect.Fail(long tx, ErrorCode code) -> ops.fail(tx, code);
+      case LockEffect.SendAcquire acquire -> {
+        busy.onAsked(acquire.lease(), acquire.mode());
+        lockd.acquire(this, acquire.lease(), acquire.mode());
+      }
+      case LockEffect.SendRelease release -> onSendRelease(release);
+      case LockEffect.ArmTimer arm -> onArmTimer(arm);
+      case LockEffect.CancelTimer _ -> timer.cancel();
+      case LockEffect.PostOp postOp ->
+          user.onCycleEnded(suspension.token(postOp.token()), postOp.cycle());
+      case LockEffect.WriteBack _ -> user.endBuffering();
+      case LockEffect.Drop _ -> {
+        session.counters().add(Counters.Phase.LEASES_LOST);
+        user.onLost();
+      }
     }
   }
 

@@ -243,17 +243,15 @@ public final class TransactionRunner {
   }
 
   private void execute(TransactionEffect effect) {
-    if (effect instanceof TransactionEffect.Send send) {
-      send(send);
-    } else if (effect instanceof TransactionEffect.Report report) {
-      report(report);
-    } else if (effect instanceof TransactionEffect.FetchConfig) {
-      configs.fetch(set, this::onConfig);
-    } else if (effect instanceof TransactionEffect.Pause pause) {
-      pause(pause.pause());
-    } else if (effect instanceof TransactionEffect.Done done) {
-      overdue.cancel();
-      onDone.accept(done);
+    switch (effect) {
+      case TransactionEffect.Send send -> send(send);
+      case TransactionEffect.Report report -> report(report);
+      case TransactionEffect.FetchConfig _ -> configs.fetch(set, this::onConfig);
+      case TransactionEffect.Pause(int pause) -> pause(pause);
+      case TransactionEffect.Done done -> {
+        overdue.cancel();
+        onDone.accept(done);
+      }
     }
   }
 

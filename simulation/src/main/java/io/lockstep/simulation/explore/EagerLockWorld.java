@@ -373,31 +373,35 @@ public final class EagerLockWorld implements World<EagerLockWorld> {
 
   private void execute(List<LockEffect> effects) {
     for (LockEffect effect : effects) {
-      if (effect instanceof LockEffect.SendAcquire acquire) {
-        onAcquire(acquire);
-      } else if (effect instanceof LockEffect.Start start) {
-        onStart(start);
-      } else if (effect instanceof LockEffect.Fail fail) {
-        done.add(who(fail.tx()) + " gets an error");
-        ranges.remove(fail.tx());
-        readers.remove(fail.tx());
-        buffers.remove(fail.tx());
-      } else if (effect instanceof LockEffect.SendRelease release) {
-        done.add("release lease " + release.lease());
-        releasing.add(release.lease());
-        violate(!running.isEmpty(), "released under its owners", running.keySet());
-      } else if (effect instanceof LockEffect.PostOp postOp) {
-        done.add("clear the marks of cycle " + postOp.cycle());
-        violate(running.containsValue(postOp.cycle()), "post-op under its writers", running);
-        postOps.add(postOp.cycle());
-      } else if (effect instanceof LockEffect.CancelTimer cancel) {
-        done.add("cancel timer " + cancel.timer());
-        violate(!lock.copy().onTimer(cancel.timer()).isEmpty(), "a cancelled timer works", cancel);
-      } else if (effect instanceof LockEffect.ArmTimer arm) {
-        done.add("arm timer " + arm.timer());
-      } else if (effect instanceof LockEffect.WriteBack || effect instanceof LockEffect.Drop) {
-        done.add(effect instanceof LockEffect.Drop ? "drop what is buffered" : "write back");
-        buffers.replaceAll((buffer, told) -> told || running.containsKey(buffer));
+      switch (effect) {
+        case LockEffect.SendAcquire acquire -> onAcquire(acquire);
+        case LockEffect.Start start -> onStart(start);
+        case LockEffect.Fail fail -> {
+          done.add(who(fail.tx()) + " gets an error");
+          ranges.remove(fail.tx());
+          readers.remove(fail.tx());
+          buffers.remove(fail.tx());
+        }
+        case LockEffect.SendRelease release -> {
+          done.add("release lease " + release.lease());
+          releasing.add(release.lease());
+          violate(!running.isEmpty(), "released under its owners", running.keySet());
+        }
+        case LockEffect.PostOp postOp -> {
+          done.add("clear the marks of cycle " + postOp.cycle());
+          violate(running.containsValue(postOp.cycle()), "post-op under its writers", running);
+          postOps.add(postOp.cycle());
+        }
+        case LockEffect.CancelTimer cancel -> {
+          done.add("cancel timer " + cancel.timer());
+          violate(
+              !lock.copy().onTimer(cancel.timer()).isEmpty(), "a cancelled timer works", cancel);
+        }
+        case LockEffect.ArmTimer arm -> done.add("arm timer " + arm.timer());
+        case LockEffect.WriteBack _, LockEffect.Drop _ -> {
+          done.add(effect instanceof LockEffect.Drop ? "drop what is buffered" : "write back");
+          buffers.replaceAll((buffer, told) -> told || running.containsKey(buffer));
+        }
       }
     }
   }

@@ -42,7 +42,7 @@ record Edit(Kind kind, int offset, int length, byte value, boolean sync) {
         switch (kind) {
           case TRUNCATE -> end;
           case PUNCH -> before.length;
-          default -> Math.max(end, before.length);
+          case WRITE, APPEND, ALLOCATE, ZERO -> Math.max(end, before.length);
         };
     byte[] after = Arrays.copyOf(before, size);
     if (kind != Kind.TRUNCATE && kind != Kind.ALLOCATE) {

@@ -157,19 +157,19 @@ final class ReplicaKeeper {
       onDone.accept(ErrorCode.BUSY, "a deleted volume is giving up its inodes on this disk");
       return;
     }
-    ReplicaRegistry.Ensure decision = registry.onEnsure(set, request.getVolume(), context.nowNs());
-    if (decision instanceof ReplicaRegistry.Ensure.Refuse refuse) {
-      onDone.accept(refuse.code(), refuse.reason());
-      return;
-    }
-    if (decision instanceof ReplicaRegistry.Ensure.Reuse) {
-      Replica replica = context.replicas().get(set);
-      onDone.accept(replica.isLost() ? ErrorCode.NO_REPLICA : ErrorCode.OK, replica.note());
-      return;
-    }
-    creating.computeIfAbsent(set, s -> new ArrayList<>()).add(onDone);
-    if (decision instanceof ReplicaRegistry.Ensure.Create create) {
-      create(request, create.record());
+    switch (registry.onEnsure(set, request.getVolume(), context.nowNs())) {
+      case ReplicaRegistry.Ensure.Refuse(ErrorCode code, String reason) ->
+          onDone.accept(code, reason);
+      case ReplicaRegistry.Ensure.Reuse _ -> {
+        Replica replica = context.replicas().get(set);
+        onDone.accept(replica.isLost() ? ErrorCode.NO_REPLICA : ErrorCode.OK, replica.note());
+      }
+      case ReplicaRegistry.Ensure.Join _ ->
+          creating.computeIfAbsent(set, _ -> new ArrayList<>()).add(onDone);
+      case ReplicaRegistry.Ensure.Create(var record) -> {
+        creating.computeIfAbsent(set, _ -> new ArrayList<>()).add(onDone);
+        create(request, record);
+      }
     }
   }
 

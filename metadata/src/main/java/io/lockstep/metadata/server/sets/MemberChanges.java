@@ -72,15 +72,16 @@ final class MemberChanges {
     if (joining.containsKey(config.set())) {
       return;
     }
-    if (step instanceof Step.Join join && !tidying.contains(config.set())) {
-      join(set, join.place());
-    } else if (step instanceof Step.Leave leave) {
-      List<Member> rest = new ArrayList<>(config.members());
-      rest.removeAll(leave.members());
-      List<Integer> ids = leave.members().stream().map(Member::id).toList();
-      board.changeMembers(config.set(), config.epoch(), rest, "members " + ids + " leave");
-    } else if (step instanceof Step.Scrub && scrubbing.add(config.set())) {
-      scrub(config);
+    switch (step) {
+      case Step.Join join when !tidying.contains(config.set()) -> join(set, join.place());
+      case Step.Leave leave -> {
+        List<Member> rest = new ArrayList<>(config.members());
+        rest.removeAll(leave.members());
+        List<Integer> ids = leave.members().stream().map(Member::id).toList();
+        board.changeMembers(config.set(), config.epoch(), rest, "members " + ids + " leave");
+      }
+      case Step.Scrub _ when scrubbing.add(config.set()) -> scrub(config);
+      case Step.Keep _, Step.Join _, Step.Scrub _ -> {}
     }
   }
 

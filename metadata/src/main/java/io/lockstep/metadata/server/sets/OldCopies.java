@@ -300,7 +300,7 @@ public final class OldCopies {
         case QUARANTINE -> requests.add(putAside(copy));
         case CREATE -> requests.add(create(judge.set()));
         case SOURCE, KEEP -> {}
-        default -> {
+        case WAIT, ASK, IMPOSSIBLE -> {
           waitingVolumes.add(volume.getName());
           waitingSets.add(set);
         }

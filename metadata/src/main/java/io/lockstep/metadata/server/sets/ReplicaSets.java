@@ -381,32 +381,30 @@ public final class ReplicaSets {
       return;
     }
     for (SetEffect effect : effects) {
-      if (effect instanceof SetEffect.Propose propose) {
-        propose(kept.keeper(), propose);
-      } else if (effect instanceof SetEffect.Adopt adopt) {
-        adopt(kept.keeper(), adopt);
-      } else if (effect instanceof SetEffect.Push push) {
-        Push message = Push.newBuilder().setSetConfig(message(push.config())).build();
-        sessions.push(kept.volume(), message);
-      } else if (effect instanceof SetEffect.Answer answer) {
-        answer(answer);
-      } else if (effect instanceof SetEffect.AskPending ask) {
-        askPending(kept.keeper(), ask);
-      } else if (effect instanceof SetEffect.SettleAll settle) {
-        settleAll.settle(
-            settle.config(),
-            settle.members(),
-            complete ->
-                runIfKept(
-                    set,
-                    kept.keeper(),
-                    () ->
-                        kept.keeper()
-                            .onSettled(
-                                settle.round(),
-                                complete,
-                                daemons::hasStoppedInOrder,
-                                ports.nowNs())));
+      switch (effect) {
+        case SetEffect.Propose propose -> propose(kept.keeper(), propose);
+        case SetEffect.Adopt adopt -> adopt(kept.keeper(), adopt);
+        case SetEffect.Push push -> {
+          Push message = Push.newBuilder().setSetConfig(message(push.config())).build();
+          sessions.push(kept.volume(), message);
+        }
+        case SetEffect.Answer answer -> answer(answer);
+        case SetEffect.AskPending ask -> askPending(kept.keeper(), ask);
+        case SetEffect.SettleAll settle ->
+            settleAll.settle(
+                settle.config(),
+                settle.members(),
+                complete ->
+                    runIfKept(
+                        set,
+                        kept.keeper(),
+                        () ->
+                            kept.keeper()
+                                .onSettled(
+                                    settle.round(),
+                                    complete,
+                                    daemons::hasStoppedInOrder,
+                                    ports.nowNs())));
       }
     }
   }

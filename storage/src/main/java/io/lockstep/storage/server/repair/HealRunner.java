@@ -177,17 +177,25 @@ public final class HealRunner implements RepairSteps.Machine {
               borrow,
               (code, equal) -> ifRunning(() -> run(healer.onBorrowed(borrow.task(), code, equal))));
         }
-        default -> {
-          if (effect instanceof HealEffect.StatSource stat) {
-            replica.healClaims.claim(stat.inode());
-          } else if (effect instanceof HealEffect.DeleteLocal delete) {
-            replica.healClaims.end(delete.inode());
-          } else if (effect instanceof HealEffect.Finish finish) {
-            reached.remove(finish.inode());
-            replica.stalls.onAdvanced(replica.set, finish.inode());
-          }
-          steps.run(effect);
+        case HealEffect.StatSource stat -> {
+          replica.healClaims.claim(stat.inode());
+          steps.run(stat);
         }
+        case HealEffect.DeleteLocal delete -> {
+          replica.healClaims.end(delete.inode());
+          steps.run(delete);
+        }
+        case HealEffect.Finish finish -> {
+          reached.remove(finish.inode());
+          replica.stalls.onAdvanced(replica.set, finish.inode());
+          steps.run(finish);
+        }
+        case HealEffect.Begin _,
+            HealEffect.GiveUp _,
+            HealEffect.Discard _,
+            HealEffect.Share _,
+            HealEffect.SyncLocal _ ->
+            steps.run(effect);
       }
     }
   }
