@@ -6,7 +6,6 @@ import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.ReadDirectoryReply;
 import io.lockstep.wire.posix.Positions;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,8 +43,7 @@ final class OwnListing {
 
   /** What the master would answer, without attributes. */
   ReadDirectoryReply page() {
-    List<DirectoryEntry> newestFirst = new ArrayList<>(entries.values());
-    Collections.reverse(newestFirst);
+    List<DirectoryEntry> newestFirst = new ArrayList<>(entries.values()).reversed();
     return ReadDirectoryReply.newBuilder()
         .addAllEntries(newestFirst)
         .setEnd(true)

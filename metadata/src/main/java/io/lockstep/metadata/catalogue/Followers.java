@@ -156,7 +156,7 @@ public final class Followers {
       follower.setSinceMs(nowMs);
     }
     follower
-        .setEverySeconds(Math.max(1, Math.min(ask.getEverySeconds(), Schedules.EVERY_SECONDS_MAX)))
+        .setEverySeconds(Math.clamp(ask.getEverySeconds(), 1, Schedules.EVERY_SECONDS_MAX))
         .setHeardMs(nowMs)
         .setReport(VolumeMirroring.printable(ask.getReport()));
     mirrors

@@ -144,7 +144,7 @@ final class MemberWatch {
     if (!isHeardAs(member, nowNs) || !heardSinceFailure) {
       return false;
     }
-    int doubled = Math.min(Math.max(0, failures - 1), 16);
+    int doubled = Math.clamp(failures - 1, 0, 16);
     long pauseNs = Math.min(times.returnMaxNs(), times.returnNs() << doubled);
     return failures == 0 || nowNs - failedNs >= pauseNs;
   }

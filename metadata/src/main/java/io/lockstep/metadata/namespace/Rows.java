@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 
 /** Reads the rows of {@link KeyLayout}. Confined to one query or mutation. */
@@ -115,8 +114,7 @@ final class Rows {
       bytes += link.name().size() + 1;
       link = firstLink(link.directory());
     }
-    Collections.reverse(parts);
-    return ByteString.copyFrom(parts);
+    return ByteString.copyFrom(parts.reversed());
   }
 
   Usage usage(long volume) {

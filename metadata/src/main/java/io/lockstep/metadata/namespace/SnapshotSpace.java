@@ -51,12 +51,12 @@ public final class SnapshotSpace {
 
   /** Whether {@link Pruning} would give the object of this file to an older snapshot that stays. */
   private boolean isShared(long file) {
-    for (int i = older.size() - 1; i >= 0; i--) {
-      long id = older.get(i).getSnapshot();
+    for (SnapshotRecord each : older.reversed()) {
+      long id = each.getSnapshot();
       if (file > id || state.get(KeptRows.key(id, KeyLayout.object(file))) != null) {
         return false;
       }
-      if (!KeptRows.isDeleting(older.get(i))) {
+      if (!KeptRows.isDeleting(each)) {
         return true;
       }
     }

@@ -132,7 +132,7 @@ public final class ChunkCache {
     sizeBytes -= weight(chunk);
     if (chunk.bytes != null) {
       int sum = profit + Math.min(chunk.reads.get(), PROFIT_MAX) - READS_TO_PAY;
-      profit = Math.max(-PROFIT_MAX, Math.min(PROFIT_MAX, sum));
+      profit = Math.clamp(sum, -PROFIT_MAX, PROFIT_MAX);
     }
   }
 

@@ -191,7 +191,7 @@ final class SimConnection implements SessionConnectionTable.Line {
     Request request =
         call.request.toBuilder()
             .setCall(id)
-            .setTimeoutMs((int) Math.max(1, Math.min(leftMs, Integer.MAX_VALUE)))
+            .setTimeoutMs(Math.clamp(leftMs, 1, Integer.MAX_VALUE))
             .build();
     byte[] frame = FrameCodec.encode(request, Payload.of(call.payload));
     mix(frame);

@@ -143,7 +143,7 @@ public class ReplicaRegistry {
   public void onCreateFailed(long set, String reason, long nowNs) {
     Failures before = failures.get(set);
     int count = before != null && before.reason().equals(reason) ? before.count() + 1 : 1;
-    int doublings = Math.max(0, Math.min(10, count - SAME_FAILURES_MAX));
+    int doublings = Math.clamp(count - SAME_FAILURES_MAX, 0, 10);
     long backoffNs = Math.min(BACKOFF_MAX_NS, BACKOFF_MIN_NS << doublings);
     failures.put(set, new Failures(reason, count, nowNs + backoffNs));
     remove(set);

@@ -114,7 +114,7 @@ final class BadBlocks {
 
   /** It has taken {@code tookNs} to find bad blocks. */
   void keep(long nowNs, long tookNs) {
-    long keptNs = Math.max(KEPT_NS_MIN, Math.min(KEPT_NS_MAX, KEPT_FACTOR * tookNs));
+    long keptNs = Math.clamp(KEPT_FACTOR * tookNs, KEPT_NS_MIN, KEPT_NS_MAX);
     untilNs = OptionalLong.of(nowNs + keptNs);
   }
 

@@ -43,7 +43,7 @@ public final class InodeSpace {
     static final Count UNLIMITED = new Count(0, 0);
 
     long reserve() {
-      return Math.max(RESERVE_MIN, Math.min(RESERVE_MAX, total / 100));
+      return Math.clamp(total / 100, RESERVE_MIN, RESERVE_MAX);
     }
   }
 

@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -48,8 +47,7 @@ public record DiskPlace(MountTable mounts) {
         rows.add(row);
       }
     }
-    Collections.reverse(rows);
-    return rows;
+    return rows.reversed();
   }
 
   /** Where filesystems are mounted that could be disks. */

@@ -331,9 +331,9 @@ public final class LocalCluster {
     }
     Path file = directory.errorFile(role);
     List<String> lines = DurableFiles.textOrEmpty(file).lines().toList();
-    for (int i = lines.size() - 1; i >= 0; i--) {
-      if (lines.get(i).startsWith("lockstep: ")) {
-        return lines.get(i).substring("lockstep: ".length());
+    for (String line : lines.reversed()) {
+      if (line.startsWith("lockstep: ")) {
+        return line.substring("lockstep: ".length());
       }
     }
     return lines.isEmpty()

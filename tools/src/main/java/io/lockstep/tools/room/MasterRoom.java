@@ -155,7 +155,7 @@ public final class MasterRoom implements AutoCloseable {
     } else if (nextBytes > sizeBytes && master != null) {
       own.growTo(nextBytes);
     }
-    return Math.max(PAUSE_MS_MIN, Math.min(PAUSE_MS_MAX, freeBytes / FILLED_BYTES_PER_MS));
+    return Math.clamp(freeBytes / FILLED_BYTES_PER_MS, PAUSE_MS_MIN, PAUSE_MS_MAX);
   }
 
   /** Returns the pause until the next step. */

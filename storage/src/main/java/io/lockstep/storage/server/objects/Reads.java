@@ -172,7 +172,7 @@ public final class Reads {
         }
         StoredObject object = object(agent, request.getInode());
         checkSource(agent, object);
-        int blocks = Math.max(0, Math.min(request.getBlocks(), HASH_BLOCKS_MAX));
+        int blocks = Math.clamp(request.getBlocks(), 0, HASH_BLOCKS_MAX);
         long length = (long) blocks * Limits.BLOCK_BYTES;
         if ((request.getVerified() && votes.holds(this, object, request.getOffset(), length))
             || awaitsBytes(agent, object, request.getOffset(), length)) {

@@ -73,7 +73,7 @@ final class StagedBytes {
     Set<Long> mounts = new HashSet<>(writing.keySet());
     kept.keySet().forEach(key -> mounts.add(key.mount));
     long even = places.capacity() * 7 / 8 / (mounts.size() + 1);
-    return (int) Math.max(1, Math.min(StagedWrite.OF_MOUNT_MAX, even));
+    return Math.clamp(even, 1, StagedWrite.OF_MOUNT_MAX);
   }
 
   /**

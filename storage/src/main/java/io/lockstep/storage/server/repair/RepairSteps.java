@@ -273,7 +273,7 @@ final class RepairSteps {
               new SourceState(
                   state.getExists(),
                   state.getTombstone(),
-                  Math.max(0, Math.min(state.getSize(), Limits.FILE_BYTES_MAX)),
+                  Math.clamp(state.getSize(), 0, Limits.FILE_BYTES_MAX),
                   Convert.token(state.getNewestToken()),
                   missedBy(state),
                   regions(state.getUnsettledRegions()),

@@ -272,8 +272,7 @@ public final class LocalDiagnosis {
 
   /** Says why a process has ended, by the last lines of its output and of its log. */
   public static Finding ended(Finding dead, List<String> output, List<String> log) {
-    for (int i = output.size() - 1; i >= 0; i--) {
-      String line = output.get(i);
+    for (String line : output.reversed()) {
       if (line.startsWith(COMPLAINT) || line.contains("OutOfMemoryError")) {
         return byItself(dead, line.replace(COMPLAINT, ""));
       }
