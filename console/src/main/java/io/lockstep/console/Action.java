@@ -35,7 +35,7 @@ record Action(AdminConnection connection, Map<String, String> form) {
       case "create-volume" -> createVolume();
       case "create-snapshot" -> createSnapshot();
       case "set-quota" -> setQuota();
-      case "scrub" -> new ScrubRun(connection, step -> {}).begin(volume().find(connection));
+      case "scrub" -> new ScrubRun(connection, _ -> {}).begin(volume().find(connection));
       case "drain" -> Rebuild.drain(connection, daemon(), false);
       case "cancel-drain" -> Rebuild.cancel(connection, daemon());
       case "pause-repairs" -> pauseRepairs(true);

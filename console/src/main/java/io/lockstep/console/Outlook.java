@@ -37,15 +37,13 @@ record Outlook(
       for (VolumeRow volume : answers.status().getVolumesList()) {
         String diskClass = volume.getOptions().getDiskClass();
         Map<Integer, Long> own =
-            diskClass.isEmpty()
-                ? room
-                : classRoom.computeIfAbsent(diskClass, key -> new TreeMap<>());
+            diskClass.isEmpty() ? room : classRoom.computeIfAbsent(diskClass, _ -> new TreeMap<>());
         int replicas = replicasNow(volume, answers.status().getDaemonsList());
         if (!own.containsKey(replicas)) {
           own.put(replicas, askRoom(connection, replicas, diskClass));
         }
       }
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // Older masters do not tell.
     }
     return new Outlook(

@@ -136,7 +136,7 @@ final class Watcher implements Runnable {
           wakes.drainPermits();
         }
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

@@ -222,7 +222,7 @@ public final class AgentThread implements Agent, AutoCloseable {
     if (!isCurrent() && thread.isAlive()) {
       try {
         thread.join(CLOSE_TIMEOUT_MS);
-      } catch (InterruptedException e) {
+      } catch (InterruptedException _) {
         Thread.currentThread().interrupt();
       }
     }
@@ -271,7 +271,7 @@ public final class AgentThread implements Agent, AutoCloseable {
         awaitsReturn = false;
         running = true;
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       throw Check.unreachable("nobody interrupts the agent %s", name);
     } finally {
       lock.unlock();

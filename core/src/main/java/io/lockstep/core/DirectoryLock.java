@@ -39,7 +39,7 @@ public final class DirectoryLock implements AutoCloseable {
     try {
       held = channel.tryLock();
       return held == null ? null : new DirectoryLock(directory, channel, fileAt(path));
-    } catch (OverlappingFileLockException e) {
+    } catch (OverlappingFileLockException _) {
       return null;
     } finally {
       if (held == null) {
@@ -58,7 +58,7 @@ public final class DirectoryLock implements AutoCloseable {
     boolean same;
     try {
       same = fileAt(directory.resolve("lock")).equals(file);
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       same = false;
     }
     if (!same) {

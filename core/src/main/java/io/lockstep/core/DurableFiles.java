@@ -52,12 +52,12 @@ public final class DurableFiles {
   public static byte[] readOrEmpty(Path file) throws IOException {
     try {
       return Files.readAllBytes(file);
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       return new byte[0];
     } catch (FileSystemException e) {
       // It cannot be opened, which says nothing about its content.
       throw e;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return new byte[0];
     }
   }
@@ -101,7 +101,7 @@ public final class DurableFiles {
               return FileVisitResult.CONTINUE;
             }
           });
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       // It does not exist, or is deleted already.
       return;
     }

@@ -120,7 +120,7 @@ public final class SystemClock implements Clock {
       String text = Files.readString(Path.of("/proc/uptime"), StandardCharsets.US_ASCII);
       double seconds = Double.parseDouble(text.substring(0, text.indexOf(' ')));
       return (long) (seconds * 1e9);
-    } catch (IOException | RuntimeException e) {
+    } catch (IOException | RuntimeException _) {
       return UNKNOWN; // Not Linux, or not our /proc.
     }
   }

@@ -18,7 +18,7 @@ public final class Tally {
   private final LongAdder writtenBytes = new LongAdder();
 
   public Tally() {
-    Arrays.setAll(buckets, i -> new LongAdder());
+    Arrays.setAll(buckets, _ -> new LongAdder());
   }
 
   public void onEnded(long durationNs, boolean ok) {

@@ -69,7 +69,7 @@ final class MirrorMasters {
     try {
       MirrorPosition position = MirrorPosition.parseFrom(logged);
       return position.getFormat() == FORMAT ? position : null;
-    } catch (InvalidProtocolBufferException e) {
+    } catch (InvalidProtocolBufferException _) {
       return null;
     }
   }

@@ -206,7 +206,7 @@ public final class MirrorWorker {
   private void close(MasterSession session) {
     if (clients.containsKey(session)) {
       // What is lost here lies behind the logged position.
-      clients.get(session).close(lost -> {});
+      clients.get(session).close(_ -> {});
     } else {
       session.close();
     }

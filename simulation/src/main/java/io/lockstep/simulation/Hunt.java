@@ -81,7 +81,7 @@ final class Hunt {
   private void runSeeds(Duration duration) {
     do {
       Recipe recipe = Swarm.recipe(next.getAndIncrement());
-      Simulation.Result result = new Simulation(recipe, variants.get()).run(note -> {});
+      Simulation.Result result = new Simulation(recipe, variants.get()).run(_ -> {});
       if (!result.isOk()) {
         out.println(verdict(recipe, result));
       }

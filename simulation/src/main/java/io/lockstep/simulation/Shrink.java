@@ -77,7 +77,7 @@ final class Shrink {
       return false;
     }
     tries++;
-    Simulation.Result result = maker.apply(count, faults).run(note -> {});
+    Simulation.Result result = maker.apply(count, faults).run(_ -> {});
     if (!result.isOk()) {
       smallest = result;
     }

@@ -123,7 +123,7 @@ public final class Simulate {
 
   private int replay(Recipe recipe) {
     Simulation.Result result =
-        new Simulation(recipe, Variants.production()).run(trace ? out::println : note -> {});
+        new Simulation(recipe, Variants.production()).run(trace ? out::println : _ -> {});
     if (!result.isOk()) {
       result.story().forEach(out::println);
     }
@@ -140,7 +140,7 @@ public final class Simulate {
     while (minutes > 0 ? seconds(startNs) < 60.0 * minutes : done < seeds) {
       long seed = first + done++;
       Simulation simulation = simulation(seed);
-      Simulation.Result result = simulation.run(trace ? out::println : note -> {});
+      Simulation.Result result = simulation.run(trace ? out::println : _ -> {});
       withdrawals.add(simulation.workload(), result.withdrawals());
       events += result.events();
       if (result.isOk()) {

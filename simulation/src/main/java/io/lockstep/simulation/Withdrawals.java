@@ -26,7 +26,7 @@ final class Withdrawals {
   void add(Workload workload, Map<String, Integer> counts) {
     seeds.merge(workload, 1, Integer::sum);
     counts.forEach((reason, times) -> {
-      Sum sum = byReason.computeIfAbsent(reason, any -> new Sum());
+      Sum sum = byReason.computeIfAbsent(reason, _ -> new Sum());
       sum.workloads.add(workload);
       sum.seeds++;
       sum.times += times;

@@ -59,11 +59,11 @@ public final class Calls {
     CompletableFuture<Answer> future = async(peer, request, payload, timeoutNs);
     try {
       return future.get(timeoutNs + GRACE_NS, TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       abandon(future);
       throw new Outcome(ErrorCode.IO_ERROR, "interrupted in a call of " + request.getBodyCase());
-    } catch (TimeoutException e) {
+    } catch (TimeoutException _) {
       abandon(future);
       throw new Outcome(ErrorCode.TIMED_OUT, "no answer to " + request.getBodyCase());
     } catch (ExecutionException e) {

@@ -23,7 +23,7 @@ public final class OwnCalls {
 
           @Override
           public PeerIdentity peer() {
-            return PeerIdentity.client("this process", 0, 0, push -> false);
+            return PeerIdentity.client("this process", 0, 0, _ -> false);
           }
         });
     return answer;

@@ -16,7 +16,7 @@ public final class RequestTallies {
    * counts as written, and that of the answer as read.
    */
   public Responder counting(BodyCase kind, Payload payload, Responder responder, Clock clock) {
-    Tally tally = tallies.computeIfAbsent(kind, absent -> new Tally());
+    Tally tally = tallies.computeIfAbsent(kind, _ -> new Tally());
     int writtenBytes = payload.sizeBytes();
     long startNs = clock.nowNs();
     return responder.through((reply, read) -> {

@@ -53,7 +53,7 @@ public final class Stalls {
     Map<Long, StallRow> oldest = new LinkedHashMap<>();
     failing.forEach((key, failures) -> {
       if (failures.count >= FAILURES_MIN && failures.lastNs - failures.firstNs >= AGE_MIN_NS) {
-        oldest.computeIfAbsent(key.set, set -> row(key, failures, nowNs));
+        oldest.computeIfAbsent(key.set, _ -> row(key, failures, nowNs));
       }
     });
     return List.copyOf(oldest.values());

@@ -57,7 +57,7 @@ public record VolumeDetail(
       shares.merge(
           member.name() + " " + state,
           new Share(member.name(), state, 1),
-          (some, one) -> new Share(some.disk(), state, some.replicas() + 1));
+          (some, _) -> new Share(some.disk(), state, some.replicas() + 1));
     }
     List<MountView> mounts =
         allMounts.stream().filter(mount -> mount.volume().equals(row.getName())).toList();

@@ -62,7 +62,7 @@ public final class NodeTokenFile {
     try {
       return !login.isKnown(TokenSecrets.forNodes(full))
           && (full.equals(written) || login.isKnown(full));
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // The plugins wait for some token, and pods must be able to end while the masters are away.
       return full.equals(written);
     }

@@ -240,7 +240,7 @@ final class NewVolume {
     return clones.stream()
         .filter(clone -> clone.getNewName().equals(name))
         .map(CloneRecord::getFailure)
-        .reduce("see lockstep events", (earlier, later) -> later);
+        .reduce("see lockstep events", (_, later) -> later);
   }
 
   /** A clone begins with the replicas of its origin. */

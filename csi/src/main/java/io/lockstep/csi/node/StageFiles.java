@@ -46,9 +46,9 @@ record StageFiles(Path directory) {
         throw damaged();
       }
       return Optional.of(stage);
-    } catch (JacksonException e) {
+    } catch (JacksonException _) {
       throw damaged();
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       return Optional.empty();
     }
   }

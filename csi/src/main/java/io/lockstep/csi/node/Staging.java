@@ -206,7 +206,7 @@ final class Staging {
   private static boolean isOfAnother(StageFiles files, String handle) {
     try {
       return files.read().filter(stage -> !stage.handle().equals(handle)).isPresent();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // Unstaging is the way to get rid of a damaged record.
       return false;
     }

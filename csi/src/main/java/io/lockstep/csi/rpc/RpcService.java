@@ -33,7 +33,7 @@ public final class RpcService {
   }
 
   public RpcService answer(Message kind, Message always) {
-    return serve(kind, request -> always);
+    return serve(kind, _ -> always);
   }
 
   public <T extends Message> RpcService serve(T kind, Handler<T> handler) {

@@ -58,7 +58,7 @@ public final class UnixServer implements AutoCloseable {
     }
     try {
       SocketChannel.open(UnixDomainSocketAddress.of(socket)).close();
-    } catch (IOException e) {
+    } catch (IOException _) {
       Files.deleteIfExists(socket);
       return;
     }
@@ -69,7 +69,7 @@ public final class UnixServer implements AutoCloseable {
   public void close() {
     try {
       server.shutdown().awaitTermination(FINISH_S, TimeUnit.SECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     loop.shutdownGracefully(0, 1, TimeUnit.SECONDS);

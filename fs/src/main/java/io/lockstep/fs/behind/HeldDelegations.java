@@ -142,7 +142,7 @@ final class HeldDelegations {
     if (directory == 0) {
       held.clear();
     } else {
-      held.computeIfPresent(directory, (d, mine) -> mine.id <= id ? null : mine);
+      held.computeIfPresent(directory, (_, mine) -> mine.id <= id ? null : mine);
     }
     return Delegation.newBuilder().setDirectory(directory).setId(id).build();
   }

@@ -26,7 +26,7 @@ public final class UnreportedLosses {
 
   private final BehindRules rules;
   private final Object lock = new Object();
-  private volatile LongConsumer overflow = inode -> {};
+  private volatile LongConsumer overflow = _ -> {};
 
   /** By inode, the oldest first. */
   @GuardedBy("lock")
@@ -61,7 +61,7 @@ public final class UnreportedLosses {
     synchronized (lock) {
       if (rules.reportsLoss()) {
         count++;
-        unreported.computeIfAbsent(inode, same -> EnumSet.noneOf(Occasion.class)).addAll(occasions);
+        unreported.computeIfAbsent(inode, _ -> EnumSet.noneOf(Occasion.class)).addAll(occasions);
         unheard.add(inode);
       }
       if (unreported.size() > INODES_MAX) {
@@ -103,7 +103,7 @@ public final class UnreportedLosses {
   /** Takes over a result of {@link #dueAt} from an earlier process (P17). */
   public void inherit(long inode, Occasion occasion) {
     synchronized (lock) {
-      Set<Occasion> due = unreported.computeIfAbsent(inode, same -> EnumSet.noneOf(Occasion.class));
+      Set<Occasion> due = unreported.computeIfAbsent(inode, _ -> EnumSet.noneOf(Occasion.class));
       due.add(occasion);
       if (due.equals(EnumSet.allOf(Occasion.class))) {
         // No program has heard of it, so a sync of the mount and its end report it, too.

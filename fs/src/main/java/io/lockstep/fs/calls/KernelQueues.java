@@ -50,7 +50,7 @@ public final class KernelQueues {
       byInode.values().removeIf(failures -> nowNs - failures.firstNs() >= QUEUE_MAX_NS);
       byInode.put(inode, new Failures(nowNs, nowNs));
     } else if (late && waitedNs >= GAP_MAX_NS) {
-      byInode.computeIfPresent(inode, (key, failures) -> new Failures(failures.firstNs(), nowNs));
+      byInode.computeIfPresent(inode, (_, failures) -> new Failures(failures.firstNs(), nowNs));
     }
   }
 }

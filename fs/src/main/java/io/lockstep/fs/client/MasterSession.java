@@ -348,7 +348,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   private void count(Request.BodyCase kind) {
-    asked.computeIfAbsent(kind, k -> new LongAdder()).increment();
+    asked.computeIfAbsent(kind, _ -> new LongAdder()).increment();
   }
 
   @Override

@@ -120,7 +120,7 @@ public final class MountClient {
   }
 
   private void tell(Request request) {
-    session.call(request, Times.DEFAULT.memberCallNs(), (reply, payload) -> payload.release());
+    session.call(request, Times.DEFAULT.memberCallNs(), (_, payload) -> payload.release());
   }
 
   /** The options for a mount of this directory, as far as volume and feature level allow them. */

@@ -51,8 +51,7 @@ final class AttributeOperations {
           kind != Change.OWNER
               || (set & LinuxFlags.SET_MODE) != 0
               || (in.lostBits(vfs.attributes(frame.inode(in.node()))) & Inodes.SETGID) == 0;
-      allowed.run(
-          in, kind, owner -> keepsSetgid, caller -> reply(t, set(t, caller, handle, change)));
+      allowed.run(in, kind, _ -> keepsSetgid, caller -> reply(t, set(t, caller, handle, change)));
     }
   }
 

@@ -51,7 +51,7 @@ final class BindRoots {
             && namespaces.add(Files.readSymbolicLink(directory.resolve("ns/mnt")))) {
           search(directory, found);
         }
-      } catch (IOException endedOrHidden) {
+      } catch (IOException _) {
         // Another process may show the same namespace.
       }
     }

@@ -147,7 +147,7 @@ record CallerRights(int thread, Caller caller, long capabilities) {
   private static List<String> lines(String inProc) {
     try {
       return Files.readAllLines(Path.of("/proc", inProc), StandardCharsets.ISO_8859_1);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return List.of();
     }
   }

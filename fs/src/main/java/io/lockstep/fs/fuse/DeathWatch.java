@@ -85,7 +85,7 @@ final class DeathWatch implements AutoCloseable {
       process.waitFor();
     } catch (IOException e) {
       LOG.info("nobody watches this process: {}", e.toString());
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     } finally {
       started.countDown();

@@ -93,7 +93,7 @@ public final class FuseControl {
     try {
       FileStore store = Files.getFileStore(USUAL);
       return store.type().equals("fusectl") && !store.isReadOnly();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

@@ -367,7 +367,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
             while (!awaitEnded(HeldNodes.TICK_NS)) {
               operations.held.onTick(roots::find);
             }
-          } catch (InterruptedException e) {
+          } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
           }
         });

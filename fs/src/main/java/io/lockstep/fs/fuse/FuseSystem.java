@@ -34,7 +34,7 @@ final class FuseSystem {
   static boolean isRoot() {
     try {
       return (int) Files.getAttribute(Path.of("/proc/self"), "unix:uid") == 0;
-    } catch (IOException | UnsupportedOperationException e) {
+    } catch (IOException | UnsupportedOperationException _) {
       return false;
     }
   }
@@ -49,7 +49,7 @@ final class FuseSystem {
     }
     try (Stream<String> lines = Files.lines(CONFIGURATION, StandardCharsets.ISO_8859_1)) {
       return lines.anyMatch(line -> line.strip().equals("user_allow_other"));
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -61,7 +61,7 @@ final class FuseSystem {
   static int backgroundMax(int asked) {
     try {
       return Math.min(asked, Integer.parseInt(Files.readAllLines(USER_BACKGROUND_MAX).getFirst()));
-    } catch (IOException e) {
+    } catch (IOException _) {
       // Without sysfs, allow for a small machine.
       return asked / 4;
     }
@@ -122,7 +122,7 @@ final class FuseSystem {
       if (mountsItself || ((int) Files.getAttribute(Path.of(program), "unix:mode") & SETUID) != 0) {
         return Optional.empty();
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       return Optional.empty();
     }
     return Optional.of(program + " is not setuid: as root, run chmod u+s " + program);
@@ -136,7 +136,7 @@ final class FuseSystem {
           .map(line -> line.substring(name.length() + 1).strip())
           .findFirst()
           .orElse("0");
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "0";
     }
   }
@@ -188,7 +188,7 @@ final class FuseSystem {
       LOG.warn("{} did not end in time", command);
     } catch (IOException e) {
       LOG.warn("{} could not be run: {}", command, e.toString());
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     return -1;

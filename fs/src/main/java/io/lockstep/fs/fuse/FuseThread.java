@@ -126,7 +126,7 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
   private static Path ownDirectory() {
     try {
       return Path.of("/proc/thread-self").toRealPath();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return Path.of("/proc/0");
     }
   }
@@ -172,7 +172,7 @@ final class FuseThread extends Thread implements MappedWrites.Receiver {
       return Files.readString(proc.resolve("stat")).contains(") S ")
           && Files.readString(proc.resolve("syscall"))
               .matches("(?s)\\d+ 0x%x .*".formatted(source.device()));
-    } catch (IOException e) {
+    } catch (IOException _) {
       return true;
     }
   }

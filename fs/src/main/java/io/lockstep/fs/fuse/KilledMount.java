@@ -74,7 +74,7 @@ public record KilledMount(long pid, String directory, int connection, Path abort
       }
       file.write('1');
       return true;
-    } catch (NoSuchFileException ended) {
+    } catch (NoSuchFileException _) {
       return false;
     }
   }
@@ -118,7 +118,7 @@ public record KilledMount(long pid, String directory, int connection, Path abort
       return writable && file.matches()
           ? Optional.of(new KilledMount(pid, directory, Integer.parseInt(file.group(1)), abort))
           : Optional.empty();
-    } catch (IOException ended) {
+    } catch (IOException _) {
       return Optional.empty();
     }
   }
@@ -141,7 +141,7 @@ public record KilledMount(long pid, String directory, int connection, Path abort
   private static Stream<Object> inode(Path descriptor) {
     try {
       return Stream.of(Files.readAttributes(descriptor, BasicFileAttributes.class).fileKey());
-    } catch (IOException closed) {
+    } catch (IOException _) {
       return Stream.empty();
     }
   }
@@ -158,7 +158,7 @@ public record KilledMount(long pid, String directory, int connection, Path abort
     try {
       return Files.readString(task.resolve("status"), StandardCharsets.ISO_8859_1)
           .contains("\nState:\t" + state);
-    } catch (IOException ended) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -166,7 +166,7 @@ public record KilledMount(long pid, String directory, int connection, Path abort
   private static String target(Path descriptor) {
     try {
       return Files.readSymbolicLink(descriptor).toString();
-    } catch (IOException closed) {
+    } catch (IOException _) {
       return "";
     }
   }
@@ -174,7 +174,7 @@ public record KilledMount(long pid, String directory, int connection, Path abort
   private static List<Path> list(Path directory) {
     try (Stream<Path> entries = Files.list(directory)) {
       return entries.toList();
-    } catch (IOException | UncheckedIOException endedOrHidden) {
+    } catch (IOException | UncheckedIOException _) {
       return List.of();
     }
   }

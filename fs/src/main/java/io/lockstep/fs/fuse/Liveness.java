@@ -60,7 +60,7 @@ public enum Liveness {
     } catch (IOException e) {
       LOG.warn("whether {} answers cannot be found out: {}", directory, e.toString());
       return SILENT;
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return SILENT;
     }

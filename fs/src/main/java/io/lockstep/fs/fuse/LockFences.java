@@ -70,7 +70,7 @@ final class LockFences {
     vfs.locks()
         .inherited()
         .forEach((handle, holder) -> {
-          change(handle, none -> holder);
+          change(handle, _ -> holder);
           if (vfs.locks().owesLoss(handle)) {
             onLost(handle);
           }
@@ -105,18 +105,18 @@ final class LockFences {
   Runnable beforeLock(long handle, LockSpec spec, LockAction action, BooleanSupplier reported) {
     if (action == LockAction.UNLOCK) {
       if (fenced.containsKey(handle)) {
-        change(handle, holder -> NOBODY);
+        change(handle, _ -> NOBODY);
       }
       return () -> {};
     }
     sharers.onLocking(handle, spec.inode(), spec.pid());
     LockHolder next = action == LockAction.LOCK_WRITE ? holderOf(handle, spec) : NOBODY;
     if (action == LockAction.LOCK_WRITE) {
-      owners.computeIfAbsent(handle, any -> ConcurrentHashMap.newKeySet()).add(spec.owner());
+      owners.computeIfAbsent(handle, _ -> ConcurrentHashMap.newKeySet()).add(spec.owner());
       change(handle, holder -> holder.getLost() ? holder : next);
     }
     return fenced.containsKey(handle) && reported.getAsBoolean()
-        ? () -> change(handle, lost -> next)
+        ? () -> change(handle, _ -> next)
         : () -> {};
   }
 
@@ -172,7 +172,7 @@ final class LockFences {
     LockHolder holder = holders.getOrDefault(handle, NOBODY);
     Set<Long> asking = owners.get(handle);
     if (asking != null && asking.remove(owner) && asking.isEmpty()) {
-      change(handle, released -> NOBODY);
+      change(handle, _ -> NOBODY);
     } else if (holder.getLost() && descriptors.hasClosed(thread, inode)) {
       List<Integer> closers =
           holder.getThreadsList().stream()
@@ -191,10 +191,10 @@ final class LockFences {
   private void change(long handle, UnaryOperator<LockHolder> how) {
     holders.compute(
         handle,
-        (same, before) -> {
+        (_, before) -> {
           LockHolder after = how.apply(before == null ? NOBODY : before);
           boolean exists = after.getInode() != 0;
-          fenced.compute(handle, (key, former) -> exists && after.getLost() ? after : null);
+          fenced.compute(handle, (_, _) -> exists && after.getLost() ? after : null);
           journal.onLockHolder(handle, exists ? after : NOBODY);
           return exists ? after : null;
         });

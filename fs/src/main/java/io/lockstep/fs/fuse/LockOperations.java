@@ -181,7 +181,7 @@ final class LockOperations {
     try {
       LockSpec patient = call.spec.withCircleNs(owner.circleNs());
       onBegun(entry, locks.set(call.handle, patient, call.action, true, done));
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       done.accept(ErrorCode.IO_ERROR);
     }
   }

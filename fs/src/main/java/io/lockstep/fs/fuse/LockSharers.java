@@ -108,7 +108,7 @@ final class LockSharers {
     keys.add(new Key(inode, handle));
     handles.compute(
         handle,
-        (same, known) ->
+        (_, known) ->
             known == null
                 ? new Handle(inode, thread, List.of(thread), List.of())
                 : known.usedBy(thread));
@@ -122,7 +122,7 @@ final class LockSharers {
     } else {
       // The next holder may be forking into the background.
       for (int child : ProcessTree.children(thread)) {
-        handles.computeIfPresent(handle, (same, known) -> known.usedBy(child));
+        handles.computeIfPresent(handle, (_, known) -> known.usedBy(child));
       }
     }
     searchAnew();

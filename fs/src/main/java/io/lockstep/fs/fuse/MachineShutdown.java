@@ -53,7 +53,7 @@ final class MachineShutdown {
       }
     } catch (IOException e) {
       LOG.debug("cannot ask systemd whether the machine shuts down: {}", e.getMessage());
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

@@ -133,7 +133,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
       }
     } catch (IOException e) {
       LOG.warn("the mount table cannot be read: {}", e.toString());
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     Mounter.unmount(options.mountPoint(), true, COMMAND_NS);
@@ -246,7 +246,7 @@ public final class Mount implements CacheDropper, AutoCloseable {
         }
         takeAway(deadlineNs);
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     if (deathWatch != null) {

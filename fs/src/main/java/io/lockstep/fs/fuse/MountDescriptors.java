@@ -90,7 +90,7 @@ final class MountDescriptors {
   private static MountTable tableOf(String process) {
     try {
       return MountTable.read(Path.of("/proc", process, "mountinfo"));
-    } catch (IOException gone) {
+    } catch (IOException _) {
       return new MountTable(List.of());
     }
   }

@@ -37,7 +37,7 @@ public final class MountPath {
         try {
           walked = walked.resolveSibling(Files.readSymbolicLink(walked));
           followed = true;
-        } catch (IOException e) {
+        } catch (IOException _) {
           // It is no link. The caller reports a directory that is missing or cannot be used.
         }
       }

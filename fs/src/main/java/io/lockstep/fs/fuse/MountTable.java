@@ -102,7 +102,7 @@ public record MountTable(List<Row> rows) {
     String absolute = directory.toAbsolutePath().normalize().toString();
     return rows.stream()
         .filter(row -> row.directory().equals(absolute))
-        .reduce((a, b) -> b)
+        .reduce((_, b) -> b)
         .filter(row -> !row.type().equals(AUTOFS));
   }
 
@@ -111,7 +111,7 @@ public record MountTable(List<Row> rows) {
     String path = directory + "/";
     return rows.stream()
         .filter(row -> path.startsWith(row.directory() + "/"))
-        .reduce((a, b) -> b)
+        .reduce((_, b) -> b)
         .filter(row -> row.type().equals(AUTOFS))
         .isPresent();
   }
@@ -157,7 +157,7 @@ public record MountTable(List<Row> rows) {
   static boolean mayHaveMountsBelow(Path mountPoint) {
     try {
       return read().hasMountsBelow(mountPoint);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return true;
     }
   }

@@ -226,7 +226,7 @@ public final class SyncDevice implements AutoCloseable {
         LOG.warn("the kernel does not write the last block; the loop device stays open");
         return;
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return;
     } finally {

@@ -88,7 +88,7 @@ final class XattrOperations {
           vfs.files().isOpenToWrite(inode) || InodeFlags.of(vfs.attributes(inode)).allowChange());
       removal.run(CallerRights.ROOT);
     } else {
-      change(in, key, owner -> true, removal);
+      change(in, key, _ -> true, removal);
     }
     caches.onXattrChanged(in.node(), in.name());
     t.reply().ok();

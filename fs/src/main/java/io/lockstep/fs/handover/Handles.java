@@ -148,7 +148,7 @@ final class Handles {
     files.put(handle, kept);
     byInode.compute(
         kept.file.inode(),
-        (inode, others) -> {
+        (_, others) -> {
           Set<KeptFile> all = others == null ? ConcurrentHashMap.newKeySet() : others;
           all.add(kept);
           return all;
@@ -241,7 +241,7 @@ final class Handles {
       }
       kept.release();
       byInode.computeIfPresent(
-          kept.file.inode(), (inode, all) -> all.remove(kept) && all.isEmpty() ? null : all);
+          kept.file.inode(), (_, all) -> all.remove(kept) && all.isEmpty() ? null : all);
     }
   }
 

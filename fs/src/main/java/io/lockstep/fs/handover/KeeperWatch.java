@@ -49,7 +49,7 @@ final class KeeperWatch implements AutoCloseable {
       }
       // It may have been started while close() stopped the one before.
       keeper.process().destroy();
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

@@ -113,7 +113,7 @@ final class Takeover {
     try {
       String stat = Files.readString(Path.of("/proc/" + pid, "task", thread, "stat"));
       return stat.contains("(fuse-invalidate") || stat.contains(") Z ") || stat.contains(") X ");
-    } catch (IOException gone) {
+    } catch (IOException _) {
       return true;
     }
   }

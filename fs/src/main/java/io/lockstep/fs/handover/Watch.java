@@ -91,7 +91,7 @@ final class Watch extends Thread {
           successor.set(0);
         }
       }
-    } catch (InterruptedException unmounted) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

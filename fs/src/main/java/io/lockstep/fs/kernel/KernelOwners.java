@@ -159,7 +159,7 @@ public final class KernelOwners {
     }
     synchronized (doubts) {
       doubts.computeIfPresent(
-          node, (key, doubt) -> doubt.told == null || isAlike(doubt.told, shown) ? doubt : null);
+          node, (_, doubt) -> doubt.told == null || isAlike(doubt.told, shown) ? doubt : null);
     }
     return false;
   }

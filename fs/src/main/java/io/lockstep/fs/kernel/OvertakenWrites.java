@@ -174,7 +174,7 @@ final class OvertakenWrites {
       // Under the lock of the entry, so that the other request keeps its memory.
       writes.computeIfPresent(
           mapped.node(),
-          (node, running) -> {
+          (_, running) -> {
             if (content != null && running.content != null && overtaking(running.write) != null) {
               copy(running.content, running.write.bytes(), content.slice(), mapped.bytes());
             }

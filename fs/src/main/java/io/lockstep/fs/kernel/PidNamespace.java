@@ -31,7 +31,7 @@ public final class PidNamespace {
       String status = Files.readString(SELF.resolve("status"), StandardCharsets.ISO_8859_1);
       // It has one pid for each namespace, from that of /proc down to that of the process.
       return !ProcessTree.field(status, "NSpid").contains("\t");
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -40,7 +40,7 @@ public final class PidNamespace {
   public static long ofProc() {
     try {
       return ownsProc() ? (long) Files.getAttribute(SELF.resolve("ns/pid"), "unix:ino") : UNKNOWN;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return UNKNOWN;
     }
   }

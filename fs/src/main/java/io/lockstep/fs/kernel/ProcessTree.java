@@ -27,7 +27,7 @@ public final class ProcessTree {
       return thread == 0
           ? unknown
           : (Integer) Files.getAttribute(Path.of("/proc/" + thread), "unix:uid");
-    } catch (IOException e) {
+    } catch (IOException _) {
       return unknown;
     }
   }
@@ -77,7 +77,7 @@ public final class ProcessTree {
   static String read(int thread, String file) {
     try {
       return Files.readString(Path.of("/proc/" + thread, file), StandardCharsets.ISO_8859_1);
-    } catch (IOException gone) {
+    } catch (IOException _) {
       return "";
     }
   }

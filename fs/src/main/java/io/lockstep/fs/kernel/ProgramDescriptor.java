@@ -22,7 +22,7 @@ public record ProgramDescriptor(int thread, int number, int mount, long inode) {
     try (Stream<Path> all = Files.list(Path.of("/proc/" + thread + "/fdinfo"))) {
       return all.flatMap(each -> read(thread, each.getFileName().toString(), O_PATH).stream())
           .toList();
-    } catch (IOException | UncheckedIOException gone) {
+    } catch (IOException | UncheckedIOException _) {
       return List.of();
     }
   }
@@ -55,7 +55,7 @@ public record ProgramDescriptor(int thread, int number, int mount, long inode) {
       String target =
           Files.readSymbolicLink(Path.of("/proc/" + thread + "/fd/" + number)).toString();
       return target.startsWith("/") && !target.startsWith("/memfd:");
-    } catch (IOException closed) {
+    } catch (IOException _) {
       return false;
     }
   }

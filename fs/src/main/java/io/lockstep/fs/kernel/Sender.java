@@ -98,7 +98,7 @@ enum Sender {
         LockSupport.parkNanos(PAUSE_NS);
       }
       return "";
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "";
     }
   }

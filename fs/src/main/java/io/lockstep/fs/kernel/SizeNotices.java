@@ -89,7 +89,7 @@ final class SizeNotices {
   private Attributes newest(Attributes found) {
     try {
       return vfs.attributes(found.getInode());
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // The request may have made a link, and must not fail now.
       return found;
     }

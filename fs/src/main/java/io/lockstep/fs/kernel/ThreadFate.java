@@ -43,7 +43,7 @@ public enum ThreadFate {
       return of(
           status,
           exits ? Files.readString(directory.resolve("stat"), StandardCharsets.ISO_8859_1) : "");
-    } catch (IOException e) {
+    } catch (IOException _) {
       return UNSEEN;
     }
   }

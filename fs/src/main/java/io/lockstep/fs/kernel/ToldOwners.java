@@ -97,8 +97,7 @@ final class ToldOwners {
   }
 
   private void put(long node, char told) {
-    char[] page =
-        pages.computeIfAbsent(Math.floorDiv(node, PAGE_NODES), key -> new char[PAGE_NODES]);
+    char[] page = pages.computeIfAbsent(Math.floorDiv(node, PAGE_NODES), _ -> new char[PAGE_NODES]);
     page[Math.floorMod(node, PAGE_NODES)] = told;
   }
 

@@ -32,8 +32,8 @@ final class AbandonedLocks {
   /** Owners whose locks lockd has not been told to release yet. */
   private final Set<Whose> leftovers = new HashSet<>();
 
-  private volatile Consumer<Collection<Long>> onLost = handles -> {};
-  private volatile LongConsumer onExclusiveLost = handle -> {};
+  private volatile Consumer<Collection<Long>> onLost = _ -> {};
+  private volatile LongConsumer onExclusiveLost = _ -> {};
 
   /**
    * @param release asks lockd to release all locks of an owner, and runs the task afterwards
@@ -109,7 +109,7 @@ final class AbandonedLocks {
   Runnable holdBackLocks(Whose key) {
     releasing.merge(key, 1, Integer::sum);
     return () -> {
-      if (releasing.compute(key, (same, count) -> count == 1 ? null : count - 1) == null
+      if (releasing.compute(key, (_, count) -> count == 1 ? null : count - 1) == null
           && heldBack.containsKey(key)) {
         heldBack.remove(key).forEach(Runnable::run);
       }
@@ -117,7 +117,7 @@ final class AbandonedLocks {
   }
 
   void afterRelease(Whose key, Runnable task) {
-    heldBack.computeIfAbsent(key, same -> new ArrayList<>()).add(task);
+    heldBack.computeIfAbsent(key, _ -> new ArrayList<>()).add(task);
   }
 
   /** Whether a new lock of this owner has to wait: a release under way would take it, unnoticed. */

@@ -169,7 +169,7 @@ final class DelegatedLocks {
           ReturnedDelegation.newBuilder().setInode(inode).setId(recall.getId());
       send(
           ReclaimLocks.newBuilder().setLockdTerm(recall.getLockdTerm()).setReturned(unused).build(),
-          confirmed -> {});
+          _ -> {});
     }
   }
 

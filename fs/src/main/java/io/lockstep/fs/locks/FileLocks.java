@@ -62,7 +62,7 @@ public final class FileLocks implements SessionEvents {
   private final AbandonedLocks abandoned;
   private final LockRequests requests;
   private final DelegatedLocks delegated;
-  private volatile LongToIntFunction userOf = handle -> 0;
+  private volatile LongToIntFunction userOf = _ -> 0;
 
   /**
    * @param lockd the connection to the leading master; it repeats what gets lost
@@ -424,7 +424,7 @@ public final class FileLocks implements SessionEvents {
   }
 
   private void release(Whose key, Runnable then) {
-    drop(key.inode(), key.flock(), key.owner(), code -> then.run());
+    drop(key.inode(), key.flock(), key.owner(), _ -> then.run());
   }
 
   // ---- what lockd says by itself

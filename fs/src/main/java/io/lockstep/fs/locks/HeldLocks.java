@@ -56,8 +56,8 @@ final class HeldLocks {
   /** The inode of each open file through which locks were asked for. Any thread may read this. */
   private final Map<Long, Long> usedHandles = new ConcurrentHashMap<>();
 
-  private Consumer<Whose> onChanged = key -> {};
-  private Consumer<Whose> onForgotten = key -> {};
+  private Consumer<Whose> onChanged = _ -> {};
+  private Consumer<Whose> onForgotten = _ -> {};
 
   /** Begins with inherited locks, and passes each change from now on to the journal (P17). */
   void inherit(
@@ -158,7 +158,7 @@ final class HeldLocks {
   }
 
   void unuse(Whose key) {
-    users.computeIfPresent(key, (k, count) -> count == 1 ? null : count - 1);
+    users.computeIfPresent(key, (_, count) -> count == 1 ? null : count - 1);
   }
 
   /** The operation has got its id and may be sent. */
@@ -217,7 +217,7 @@ final class HeldLocks {
   }
 
   private void apply(Whose key, int user, Consumer<OwnerLocks> change) {
-    OwnerLocks mine = owned.computeIfAbsent(key, k -> new OwnerLocks(user));
+    OwnerLocks mine = owned.computeIfAbsent(key, _ -> new OwnerLocks(user));
     boolean wasHeld = mine.isHeld();
     byUser.giveBack(mine.user, weight(mine.size()));
     change.accept(mine);

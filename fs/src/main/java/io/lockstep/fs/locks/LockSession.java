@@ -300,7 +300,7 @@ public final class LockSession {
 
   /** See {@link io.lockstep.replication.session.Tenure#mayArriveLate}. */
   public void mayArriveLate(long acceptedNs, long endedInTerm, Consumer<Boolean> then) {
-    askAboutReleases(acceptedNs, endedInTerm, inode -> true, then);
+    askAboutReleases(acceptedNs, endedInTerm, _ -> true, then);
   }
 
   /**

@@ -139,7 +139,7 @@ public final class LentNames {
 
   @GuardedBy("lock")
   private void add(Kept kept) {
-    byParent.computeIfAbsent(kept.name.place.parent, parent -> new ArrayList<>()).add(kept);
+    byParent.computeIfAbsent(kept.name.place.parent, _ -> new ArrayList<>()).add(kept);
   }
 
   @GuardedBy("lock")

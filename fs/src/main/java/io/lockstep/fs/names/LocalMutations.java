@@ -78,7 +78,7 @@ final class LocalMutations {
 
   /** Records that another mount has changed entries of the directory. */
   void notice(long directory) {
-    marks.computeIfAbsent(directory, i -> new Mark()).noticed = next();
+    marks.computeIfAbsent(directory, _ -> new Mark()).noticed = next();
   }
 
   boolean isNoticedSince(long directory, long moment) {
@@ -87,7 +87,7 @@ final class LocalMutations {
   }
 
   void begin(long inode) {
-    Mark mark = marks.computeIfAbsent(inode, i -> new Mark());
+    Mark mark = marks.computeIfAbsent(inode, _ -> new Mark());
     mark.open++;
     mark.overlapped |= mark.open > 1;
   }
@@ -120,7 +120,7 @@ final class LocalMutations {
 
   /** Records a change that begins and ends now. */
   void touch(long inode) {
-    marks.computeIfAbsent(inode, i -> new Mark()).ended = next();
+    marks.computeIfAbsent(inode, _ -> new Mark()).ended = next();
   }
 
   /** The session has ended, so the master executes none of its changes any more. */

@@ -272,7 +272,7 @@ public final class SnapshotTree {
   }
 
   private static Optional<SnapshotRow> newest(List<SnapshotRow> snapshots) {
-    return snapshots.stream().reduce((older, newer) -> newer);
+    return snapshots.stream().reduce((_, newer) -> newer);
   }
 
   /** The value of {@link #CREATED_XATTR}; empty if this is not the top directory of a snapshot. */

@@ -230,7 +230,7 @@ public interface Contents {
 
   /** See {@link io.lockstep.replication.reads.ObjectReads#watchEpoch}. */
   default LongPredicate watchEpoch(long set) {
-    return epoch -> true;
+    return _ -> true;
   }
 
   /** The next data or hole in an object of a snapshot; {@link Long#MAX_VALUE} = there is none. */
@@ -250,7 +250,7 @@ public interface Contents {
 
   /** Returns a test for the inodes whose size and times have changed hands since this call. */
   default LongPredicate releasesFromNow() {
-    return inode -> false;
+    return _ -> false;
   }
 
   /** Blocks while neither this mount nor the master knows the size of the file. */

@@ -45,7 +45,7 @@ final class DirectoriesInUse {
 
   private void note(Map<Long, Use> uses, long directory, long nowNs) {
     synchronized (used) {
-      uses.computeIfAbsent(directory, first -> new Use()).renew(nowNs);
+      uses.computeIfAbsent(directory, _ -> new Use()).renew(nowNs);
       if (uses.size() > DIRECTORIES_MAX) {
         uses.remove(uses.keySet().iterator().next());
       }

@@ -124,7 +124,7 @@ public final class Files {
    */
   public Created create(Caller caller, long parent, ByteString name, int permissions, OpenMode mode)
       throws Outcome {
-    return create(caller, parent, name, permissions, mode, existing -> false);
+    return create(caller, parent, name, permissions, mode, _ -> false);
   }
 
   /**
@@ -160,7 +160,7 @@ public final class Files {
             .setMode(permissions)
             .setCaller(caller),
         mode,
-        existing -> false);
+        _ -> false);
   }
 
   private Created create(

@@ -51,7 +51,7 @@ final class InodeAttributes {
       Attributes shown = heldElsewhere ? null : tryShow(answer);
       try {
         return shown == null ? get(answer.getInode()) : shown;
-      } catch (Outcome e) {
+      } catch (Outcome _) {
         // The change is made, and must not fail now.
         return contents.overlay(answer);
       }

@@ -24,7 +24,7 @@ public final class KernelLoans {
   private final Lookups lookups;
   private final Threads threads;
   private final LentNames lent;
-  private volatile IntPredicate exists = thread -> true;
+  private volatile IntPredicate exists = _ -> true;
 
   KernelLoans(Names names, Lookups lookups, Threads threads) {
     this.names = names;
@@ -137,7 +137,7 @@ public final class KernelLoans {
   private boolean isRight(LentNames.Name name) {
     try {
       return lookups.lookup(name.place().parent(), name.place().name()).getInode() == name.inode();
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       return false;
     }
   }

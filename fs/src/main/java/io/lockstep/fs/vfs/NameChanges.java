@@ -76,7 +76,7 @@ final class NameChanges {
     }
     uncover(request);
     request.setFoundNamesLease(pending.ask.foundLease);
-    return complete(request, pending, begun -> new Result(master.mutate(request), null)).reply;
+    return complete(request, pending, _ -> new Result(master.mutate(request), null)).reply;
   }
 
   private static void checkNotSkipped(Request.Builder request, Backlog earlier) throws Outcome {

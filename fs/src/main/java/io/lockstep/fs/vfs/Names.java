@@ -57,7 +57,7 @@ public final class Names implements SessionEvents {
   private final long holderLifeNs;
   private final Consumer<Request> tell;
   private final @Nullable ChangeQueue queue;
-  private volatile LongConsumer kernel = inode -> {};
+  private volatile LongConsumer kernel = _ -> {};
   private volatile Shortcuts shortcuts = Shortcuts.ALL;
   private volatile long term;
   private volatile long tagsVersion;
@@ -106,7 +106,7 @@ public final class Names implements SessionEvents {
 
   /** Names without a session: they keep nothing and ask for no lease. */
   static Names none(Clock clock) {
-    return new Names(clock, Times.DEFAULT, request -> {}, null);
+    return new Names(clock, Times.DEFAULT, _ -> {}, null);
   }
 
   /** How many names and directories are kept. */

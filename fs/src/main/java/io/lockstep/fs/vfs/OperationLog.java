@@ -240,7 +240,7 @@ public final class OperationLog {
   }
 
   public List<InFlight> inFlight() {
-    return inFlight(slot -> true);
+    return inFlight(_ -> true);
   }
 
   private List<InFlight> inFlight(Predicate<Slot> wanted) {

@@ -87,7 +87,7 @@ public final class SlowOperations implements AutoCloseable {
         onTick(vfs.clock().nowNs());
         log.onTick(waiting.get());
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

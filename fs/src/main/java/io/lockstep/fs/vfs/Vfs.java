@@ -540,7 +540,7 @@ public final class Vfs implements AutoCloseable {
       return asked.showChanged(now, false);
     }
     NameChanges.Execution byContent =
-        pending -> {
+        _ -> {
           Attributes after = files.setAttributes(now, set, handle);
           return new NameChanges.Result(NameChanges.replyWith(after), null);
         };

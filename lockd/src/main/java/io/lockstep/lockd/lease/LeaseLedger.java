@@ -171,7 +171,7 @@ final class LeaseLedger {
   }
 
   void link(long session, long inode) {
-    inodesOf.computeIfAbsent(session, s -> new LinkedHashSet<>()).add(inode);
+    inodesOf.computeIfAbsent(session, _ -> new LinkedHashSet<>()).add(inode);
   }
 
   void unlink(long session, long inode) {

@@ -44,7 +44,7 @@ public final class LeaseTable {
   private final ArrayDeque<GraceAsker> graceAskers = new ArrayDeque<>();
   private TermPhase phase = TermPhase.STARTING;
   private long graceEndNs;
-  private LongPredicate awaited = session -> false;
+  private LongPredicate awaited = _ -> false;
 
   /** Sessions that are open: they may hold and request leases. */
   private final Set<Long> openSessions = new LinkedHashSet<>();
@@ -321,7 +321,7 @@ public final class LeaseTable {
     for (long inode : files) {
       on(inode, leases -> leases.onUnsettled(set, "its copies may differ", nowNs));
       if (force) {
-        on(inode, leases -> leases.onClear(0, 0, held -> {}, nowNs));
+        on(inode, leases -> leases.onClear(0, 0, _ -> {}, nowNs));
       }
     }
     return finish(nowNs);

@@ -205,7 +205,7 @@ public final class NameLeases {
       long deadlineNs,
       long nowNs) {
     Change change = new Change(request, session, new TreeSet<>(changed), entries, deadlineNs);
-    if (!isBlocked(change, held -> true)) {
+    if (!isBlocked(change, _ -> true)) {
       effects.add(new LeaseEffect.AnswerChange(request, ErrorCode.OK));
       return take();
     }
@@ -224,7 +224,7 @@ public final class NameLeases {
     changes.put(request, change);
     waiting.take(session, 1);
     for (long directory : change.directories) {
-      changing.computeIfAbsent(directory, first -> new LinkedHashMap<>()).put(request, change);
+      changing.computeIfAbsent(directory, _ -> new LinkedHashMap<>()).put(request, change);
     }
     return take();
   }

@@ -40,7 +40,7 @@ final class AnsweredOperations {
 
   /** The earlier answer; ANSWERED_BEFORE for a late duplicate; null if the operation is new. */
   ErrorCode answered(long session, long operation, long answeredBelow) {
-    Session known = sessions.computeIfAbsent(session, s -> new Session());
+    Session known = sessions.computeIfAbsent(session, _ -> new Session());
     if (answeredBelow > known.below) {
       known.below = answeredBelow;
       known.answered.headMap(answeredBelow).clear();
@@ -87,7 +87,7 @@ final class AnsweredOperations {
 
   void answer(long session, long operation, ErrorCode code) {
     sessions
-        .computeIfAbsent(session, s -> new Session())
+        .computeIfAbsent(session, _ -> new Session())
         .answered
         .put(operation, new Answered(code, nextPosition()));
   }

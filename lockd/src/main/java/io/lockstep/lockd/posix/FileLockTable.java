@@ -70,7 +70,7 @@ public final class FileLockTable {
   private List<FileLockEffect> effects = new ArrayList<>();
   private boolean granting;
   private long graceEndNs;
-  private LongPredicate awaited = session -> false;
+  private LongPredicate awaited = _ -> false;
   private int locks;
 
   public FileLockTable(FileLockLimits limits) {
@@ -384,7 +384,7 @@ public final class FileLockTable {
    */
   public List<LockRequest> onReclaim(
       long session, List<LockRequest> told, boolean last, long nowNs) {
-    return reclaim(session, told, last, item -> untold.contains(session), nowNs);
+    return reclaim(session, told, last, _ -> untold.contains(session), nowNs);
   }
 
   /**
@@ -585,7 +585,7 @@ public final class FileLockTable {
   // ---- places and answers
 
   private InodeLocks there(Place place) {
-    return places.computeIfAbsent(place, p -> new InodeLocks());
+    return places.computeIfAbsent(place, _ -> new InodeLocks());
   }
 
   private void forgetIfEmpty(Place place) {

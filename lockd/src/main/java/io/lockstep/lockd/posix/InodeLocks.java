@@ -127,7 +127,7 @@ final class InodeLocks {
 
   void lock(LockRequest request) {
     closing.remove(request.holder());
-    held.computeIfAbsent(request.holder(), h -> new LockedRanges()).set(request.piece());
+    held.computeIfAbsent(request.holder(), _ -> new LockedRanges()).set(request.piece());
   }
 
   void unlock(Holder holder, long start, long end) {

@@ -38,7 +38,7 @@ final class LockWaits {
 
   void add(Wait wait) {
     places.get(wait.request.place()).enqueue(wait);
-    waits.computeIfAbsent(wait.request.holder(), holder -> new LinkedHashSet<>()).add(wait);
+    waits.computeIfAbsent(wait.request.holder(), _ -> new LinkedHashSet<>()).add(wait);
     bySession.take(wait.request.session(), 1);
   }
 

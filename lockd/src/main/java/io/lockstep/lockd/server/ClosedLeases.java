@@ -34,7 +34,7 @@ final class ClosedLeases {
   void ask(Map<Long, List<Long>> inodesBySession, Runnable then) {
     long id = ++lastId;
     List<Long> sessions = List.copyOf(inodesBySession.keySet());
-    Gather<Question> answers = new Gather<>(sessions.size(), all -> then.run());
+    Gather<Question> answers = new Gather<>(sessions.size(), _ -> then.run());
     for (int i = 0; i < sessions.size(); i++) {
       long session = sessions.get(i);
       open.put(new Question(session, id), answers.part(i));

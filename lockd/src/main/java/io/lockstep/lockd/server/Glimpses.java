@@ -21,7 +21,7 @@ final class Glimpses {
   private @Nullable Glimpse answer;
 
   void onAsked(long inode, @Nullable Attributes stored) {
-    waiting.computeIfAbsent(inode, none -> new ArrayList<>()).add(Optional.ofNullable(stored));
+    waiting.computeIfAbsent(inode, _ -> new ArrayList<>()).add(Optional.ofNullable(stored));
   }
 
   /** Ends a request. Returns the writer's values, or null if it has sent none. */

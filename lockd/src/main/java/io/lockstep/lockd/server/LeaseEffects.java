@@ -69,7 +69,7 @@ final class LeaseEffects {
 
   private volatile Token newestToken = Token.NONE;
 
-  private volatile GrantListener listener = (inode, session, exclusive) -> {};
+  private volatile GrantListener listener = (_, _, _) -> {};
 
   private boolean warned;
   private long warnedNs;
@@ -112,7 +112,7 @@ final class LeaseEffects {
 
   void await(long session, long inode, long lease, Consumer<Reply> then) {
     Deque<Consumer<Reply>> all =
-        acquires.computeIfAbsent(new Place(session, inode, lease), p -> new ArrayDeque<>());
+        acquires.computeIfAbsent(new Place(session, inode, lease), _ -> new ArrayDeque<>());
     all.add(then);
     if (all.size() > REPEATS_MAX) {
       all.remove()

@@ -217,7 +217,7 @@ final class LeaseService {
       BiConsumer<ErrorCode, @Nullable Glimpse> then) {
     Glimpses glimpses = outbox.glimpses();
     glimpses.onAsked(inode, stored);
-    long id = nextRequest((code, token) -> then.accept(code, glimpses.onAnswered(inode, stored)));
+    long id = nextRequest((code, _) -> then.accept(code, glimpses.onAnswered(inode, stored)));
     outbox.run(table.onSettleAttributes(id, inode, session, set, deadlineNs, nowNs()));
   }
 
@@ -252,7 +252,7 @@ final class LeaseService {
     Map<Long, List<Long>> bySession = new TreeMap<>();
     for (long inode : inodes) {
       for (long holder : table.holders(inode, modes)) {
-        bySession.computeIfAbsent(holder, first -> new ArrayList<>()).add(inode);
+        bySession.computeIfAbsent(holder, _ -> new ArrayList<>()).add(inode);
       }
     }
     closed.ask(bySession, then);

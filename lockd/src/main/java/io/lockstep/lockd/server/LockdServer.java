@@ -248,7 +248,7 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
       inTerm(
           () ->
               leases.settleAttributes(
-                  session, inode, set, null, deadlineNs, (code, none) -> then.accept(code)),
+                  session, inode, set, null, deadlineNs, (code, _) -> then.accept(code)),
           then);
     } else {
       then.accept(ErrorCode.OK);
@@ -274,19 +274,18 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
       long session, long inode, long lease, LeaseMode mode, long set, Consumer<LeaseGrant> then) {
     long deadlineNs = nowNs() + times.memberCallNs();
     LeaseRequest asked = new LeaseRequest(session, inode, lease, mode, set, deadlineNs);
-    inTerm(
-        () -> leases.tryGrant(asked, then), code -> then.accept(LeaseGrant.getDefaultInstance()));
+    inTerm(() -> leases.tryGrant(asked, then), _ -> then.accept(LeaseGrant.getDefaultInstance()));
   }
 
   @Override
   public void releaseClosed(Collection<Long> inodes, Set<LeaseMode> modes, Runnable then) {
-    inTerm(() -> leases.releaseClosed(inodes, modes, then), code -> then.run());
+    inTerm(() -> leases.releaseClosed(inodes, modes, then), _ -> then.run());
   }
 
   @Override
   public void condemn(long inode, long set, long timeoutNs, Consumer<Token> then) {
     long deadlineNs = nowNs() + timeoutNs;
-    inTerm(() -> leases.condemn(inode, set, deadlineNs, then), code -> then.accept(null));
+    inTerm(() -> leases.condemn(inode, set, deadlineNs, then), _ -> then.accept(null));
   }
 
   @Override

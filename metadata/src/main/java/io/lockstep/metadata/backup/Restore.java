@@ -58,7 +58,7 @@ public final class Restore {
   public record Signing(AuthorityRecord authority, boolean isNew) {}
 
   private final Source source;
-  private Signer signer = (ofBackup, servers) -> new Signing(ofBackup, /* isNew= */ false);
+  private Signer signer = (ofBackup, _) -> new Signing(ofBackup, /* isNew= */ false);
   private boolean hasNewAuthority;
   private BackupHeader header;
   private long seenIndex;
@@ -111,7 +111,7 @@ public final class Restore {
     BackupHeader known =
         BackupHeader.newBuilder().setCluster(stopped.cluster()).setLevel(stopped.level()).build();
     return new Restore(
-        (store, acceptsDamage, progress) -> {
+        (store, acceptsDamage, _) -> {
           StoppedLog.End end = StoppedLog.read(stopped, store, acceptsDamage);
           if (!end.isWhole()) {
             onDamage.accept(end.index() + 1);
@@ -202,7 +202,7 @@ public final class Restore {
 
   /** Restores into the directory of a stopped master. Returns where its former content is now. */
   public Path replace(MasterDirectory stopped, Instant now) throws IOException {
-    return Replacement.run(stopped, state -> write(state, now, bytes -> {}));
+    return Replacement.run(stopped, state -> write(state, now, _ -> {}));
   }
 
   private void write(Path state, Instant now, LongConsumer progress) throws IOException {

@@ -94,7 +94,7 @@ final class Answers {
     state.scan(
         from,
         to,
-        (key, value) -> {
+        (key, _) -> {
           keys.add(key);
           return true;
         });

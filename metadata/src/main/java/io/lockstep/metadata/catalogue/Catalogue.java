@@ -238,7 +238,7 @@ public final class Catalogue {
       state.scan(
           from,
           to,
-          (key, value) -> {
+          (_, value) -> {
             found.add(read(parser, value));
             return found.size() < max;
           });

@@ -212,7 +212,7 @@ public final class Delegations {
     List<Long> directories = new ArrayList<>();
     state.scan(
         Keys.of(Tables.DELEGATED_TO, session),
-        (key, value) -> directories.add(Keys.number(key, Keys.SECOND_ID)));
+        (key, _) -> directories.add(Keys.number(key, Keys.SECOND_ID)));
     return directories;
   }
 

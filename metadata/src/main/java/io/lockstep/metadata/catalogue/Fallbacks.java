@@ -70,7 +70,7 @@ public final class Fallbacks {
     SetRecord next = searches ? set : narrowed(set, Convert.uuid(order.getDaemon()), nowNs);
     SetRecord.Builder accepted = next.toBuilder().setFallbackEpoch(next.getConfig().getEpoch());
     Catalogue.put(state, accepted.setFallbackStamp(order.getStamp()).build());
-    SnapshotSurvival.giveUp(state, set.getVolume(), snapshot -> true);
+    SnapshotSurvival.giveUp(state, set.getVolume(), _ -> true);
     new MirrorSwitches(state, set.getVolume(), nowNs).onFallback();
     SetConfigsReply.Builder configs = SetConfigsReply.newBuilder().addSets(next.getConfig());
     return MirrorSessions.endServices(

@@ -148,7 +148,7 @@ public final class MirrorSwitches {
             .toList();
     shutOutFormerMounts();
     VolumeMirroring.last(common).ifPresent(it -> Followers.keepOnly(state, volume.getVolume(), it));
-    Followers.dismiss(state, volume.getVolume(), record, follower -> true);
+    Followers.dismiss(state, volume.getVolume(), record, _ -> true);
     record.setHasOwnWork(!empty).clearCheck().clearOrders();
     begin(State.JOINING, VolumeMirroring.last(common).map(SnapshotRecord::getSnapshot).orElse(0L));
     record.setNeedsResync(!empty || !common.isEmpty());
@@ -189,7 +189,7 @@ public final class MirrorSwitches {
               "volume '%s' is no mirror: 'lockstep snapshot revert VOLUME NAME' takes it back in time"
                   .formatted(name));
     }
-    Optional<SnapshotRecord> base = mirrors.base().filter(it -> !mirrors.needsResync());
+    Optional<SnapshotRecord> base = mirrors.base().filter(_ -> !mirrors.needsResync());
     if (!promote.getForce() && base.filter(it -> it.getPair().getDemoted()).isEmpty()) {
       return Replies.failure(
           ErrorCode.NOT_PERMITTED,

@@ -658,7 +658,7 @@ public final class ReplicaSetController {
   }
 
   private MemberWatch watch(Member member) {
-    return watches.computeIfAbsent(member.id(), id -> new MemberWatch(times));
+    return watches.computeIfAbsent(member.id(), _ -> new MemberWatch(times));
   }
 
   private void become(State next) {

@@ -338,7 +338,7 @@ public final class SnapshotOperations {
     for (VolumeRecord volume : catalogue.volumes()) {
       catalogue.snapshots(volume.getVolume()).getSnapshotsList().stream()
           .filter(snapshot -> snapshot.getState() != State.DELETING)
-          .reduce((older, newer) -> newer)
+          .reduce((_, newer) -> newer)
           .ifPresent(newest ->
               cuts.add(
                   StartLockdReply.Cut.newBuilder()

@@ -85,7 +85,7 @@ public final class SnapshotSurvival {
   static SetRecord onRestore(KvTransaction state, SetRecord set) {
     Token token = loggedToken(state);
     if (token.equals(Token.NONE)) {
-      giveUp(state, set.getVolume(), snapshot -> true);
+      giveUp(state, set.getVolume(), _ -> true);
       return set;
     }
     SetRecord.Builder next =
@@ -93,7 +93,7 @@ public final class SnapshotSurvival {
     if (RestorePhase.of(set).isUnderWay()) {
       if (set.hasFoundHistory() && isBehindBackup(set)) {
         // The replicas have a new epoch by now, which hides their half copies.
-        giveUp(state, set.getVolume(), snapshot -> true);
+        giveUp(state, set.getVolume(), _ -> true);
       }
       return next.setBackupToken(set.getBackupToken()).build();
     }

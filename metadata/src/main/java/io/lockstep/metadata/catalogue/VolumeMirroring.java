@@ -119,7 +119,7 @@ public record VolumeMirroring(KvReader state, long volume) {
   }
 
   static Optional<SnapshotRecord> last(List<SnapshotRecord> snapshots) {
-    return snapshots.stream().reduce((older, newer) -> newer);
+    return snapshots.stream().reduce((_, newer) -> newer);
   }
 
   static PairRow row(SnapshotRecord snapshot) {

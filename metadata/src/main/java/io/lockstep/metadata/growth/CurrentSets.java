@@ -68,7 +68,7 @@ public final class CurrentSets {
     Choice choice = choices.remove(session);
     if (choice != null) {
       for (Member member : choice.set().members()) {
-        writers.computeIfPresent(member.daemon(), (daemon, count) -> count == 1 ? null : count - 1);
+        writers.computeIfPresent(member.daemon(), (_, count) -> count == 1 ? null : count - 1);
       }
     }
   }

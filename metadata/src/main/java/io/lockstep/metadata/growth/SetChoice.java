@@ -156,7 +156,7 @@ public final class SetChoice {
     Set<UUID> fast = wanted(mounts, pool::isSlow);
     // If no set can do without a slow disk, full sets still need a successor.
     return fast.isEmpty() && sets.stream().noneMatch(SetChoice::isSpare)
-        ? wanted(mounts, disk -> false)
+        ? wanted(mounts, _ -> false)
         : fast;
   }
 
@@ -191,7 +191,7 @@ public final class SetChoice {
     Map<String, Set<String>> machines = new HashMap<>();
     List<Integer> neighbours = new ArrayList<>();
     for (Disk disk : disks) {
-      Set<String> inZone = machines.computeIfAbsent(disk.zone(), zone -> new HashSet<>());
+      Set<String> inZone = machines.computeIfAbsent(disk.zone(), _ -> new HashSet<>());
       if (inZone.add(disk.machine())) {
         neighbours.add(disk.zone().isEmpty() ? 0 : inZone.size() - 1);
       }

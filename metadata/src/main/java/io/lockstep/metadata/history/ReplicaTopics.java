@@ -64,7 +64,7 @@ final class ReplicaTopics {
         notice("replicas-complete", "", "all files have all their replicas again"));
     describe(
         STOPPED,
-        volumes((set, replicas) -> !set.open() || inStep(set) < set.minReplicas()),
+        volumes((set, _) -> !set.open() || inStep(set) < set.minReplicas()),
         "writes-stopped",
         "files of %s cannot be written: too few replicas are left",
         notice("writes-resumed", "", "all files can be written again"));
@@ -151,6 +151,6 @@ final class ReplicaTopics {
             .filter(test)
             .map(ReplicaRow::getSet)
             .collect(Collectors.toSet());
-    return volumes((set, replicas) -> sets.contains(set.set()));
+    return volumes((set, _) -> sets.contains(set.set()));
   }
 }

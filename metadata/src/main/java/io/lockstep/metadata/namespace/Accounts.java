@@ -39,8 +39,7 @@ public final class Accounts {
   /** The volumes that have limits, or rows left of them. */
   public static List<Long> volumes(KvReader state) {
     List<Long> found = new ArrayList<>();
-    state.scan(
-        Keys.of(KeyLayout.LEDGER), (key, value) -> found.add(Keys.number(key, Keys.FIRST_ID)));
+    state.scan(Keys.of(KeyLayout.LEDGER), (key, _) -> found.add(Keys.number(key, Keys.FIRST_ID)));
     return found;
   }
 

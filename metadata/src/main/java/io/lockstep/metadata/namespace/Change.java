@@ -73,7 +73,7 @@ final class Change {
 
   /** The same object for the same volume. {@link #save} writes what it has collected. */
   Ledger ledger(long volume) {
-    return ledgers.computeIfAbsent(volume, same -> new Ledger(transaction, volume));
+    return ledgers.computeIfAbsent(volume, _ -> new Ledger(transaction, volume));
   }
 
   Tagging tagging(long volume) {

@@ -182,7 +182,7 @@ public final class Cloning {
     view.scan(
         cursor(),
         KeyLayout.inode(clone.getSnapshot()),
-        (key, value) -> inodes.add(Inode.decode(value)) && inodes.size() < rowsLeft);
+        (_, value) -> inodes.add(Inode.decode(value)) && inodes.size() < rowsLeft);
     return inodes;
   }
 
@@ -292,7 +292,7 @@ public final class Cloning {
     state.scan(
         key(first),
         Keys.endOf(KeyLayout.twins(clone.getNewVolume())),
-        (key, value) -> formers.add(Keys.number(key, Keys.SECOND_ID)) && formers.size() < rowsLeft);
+        (key, _) -> formers.add(Keys.number(key, Keys.SECOND_ID)) && formers.size() < rowsLeft);
     return formers;
   }
 

@@ -50,7 +50,7 @@ final class Cutting {
     state.scan(
         Keys.after(KeyLayout.cutFile(afterInode)),
         Keys.endOf(KeyLayout.CUT_FILE),
-        (key, value) -> {
+        (key, _) -> {
           found[0] = Keys.number(key, Keys.FIRST_ID);
           return false;
         });

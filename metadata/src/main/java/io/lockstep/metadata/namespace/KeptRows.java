@@ -67,7 +67,7 @@ final class KeptRows implements KvTransaction {
    */
   static boolean forget(KvTransaction state, long snapshot, int rowsMax) {
     List<byte[]> rows = new ArrayList<>();
-    state.scan(all(snapshot), (key, value) -> rows.add(key) && rows.size() < rowsMax);
+    state.scan(all(snapshot), (key, _) -> rows.add(key) && rows.size() < rowsMax);
     rows.forEach(state::delete);
     return !rows.isEmpty();
   }

@@ -113,7 +113,7 @@ final class Ledger {
         .scan(
             KeyLayout.inode(record.getCountedBelow()),
             Keys.endOf(KeyLayout.INODE),
-            (key, value) -> inodes.add(Inode.decode(value)) && inodes.size() <= rowsMax);
+            (_, value) -> inodes.add(Inode.decode(value)) && inodes.size() <= rowsMax);
     inodes.stream()
         .limit(rowsMax)
         .filter(inode -> inode.volume() == volume)
@@ -127,7 +127,7 @@ final class Ledger {
   boolean tryClear(int rowsMax) {
     List<byte[]> keys = new ArrayList<>();
     for (byte[] prefix : List.of(KeyLayout.accounts(volume), KeyLayout.allUntagged(volume))) {
-      state.scan(prefix, (key, value) -> keys.size() < rowsMax && keys.add(key));
+      state.scan(prefix, (key, _) -> keys.size() < rowsMax && keys.add(key));
     }
     keys.forEach(state::delete);
     if (keys.size() == rowsMax) {

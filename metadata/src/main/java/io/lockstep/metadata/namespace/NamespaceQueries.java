@@ -163,7 +163,7 @@ final class NamespaceQueries {
     state.scan(
         after,
         end,
-        (key, value) -> {
+        (key, _) -> {
           Inode inode = rows.inode(Keys.number(key, Keys.SECOND_ID));
           ByteString path = paths.of(inode);
           boolean fits =

@@ -106,7 +106,7 @@ final class Orphans {
   /** Deletes all xattrs of an inode at once, because their number is limited. */
   private static void deleteAll(KvTransaction transaction, byte[] prefix) {
     List<byte[]> keys = new ArrayList<>();
-    transaction.scan(prefix, (key, value) -> keys.add(key));
+    transaction.scan(prefix, (key, _) -> keys.add(key));
     keys.forEach(transaction::delete);
   }
 }

@@ -36,7 +36,7 @@ final class OwnerCount {
         .scan(
             KeyLayout.inode(nextInode),
             Keys.endOf(KeyLayout.INODE),
-            (key, value) -> {
+            (_, value) -> {
               Inode inode = Inode.decode(value);
               if (inode.volume() == volume) {
                 count(state, inode);

@@ -34,7 +34,7 @@ final class Pruning {
   /** Returns whether rows are left. */
   boolean step(int rowsMax) {
     List<byte[]> rows = new ArrayList<>();
-    state.scan(KeptRows.all(snapshot), (key, value) -> rows.add(key) && rows.size() < rowsMax);
+    state.scan(KeptRows.all(snapshot), (key, _) -> rows.add(key) && rows.size() < rowsMax);
     rows.forEach(this::prune);
     return rows.size() == rowsMax;
   }

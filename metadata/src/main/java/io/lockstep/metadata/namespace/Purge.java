@@ -71,7 +71,7 @@ final class Purge {
     if (rowsLeft <= 0) {
       return false;
     }
-    transaction.scan(prefix, (key, value) -> keys.add(key) && keys.size() < rowsLeft);
+    transaction.scan(prefix, (key, _) -> keys.add(key) && keys.size() < rowsLeft);
     keys.forEach(transaction::delete);
     rowsLeft -= keys.size();
     return rowsLeft > 0;

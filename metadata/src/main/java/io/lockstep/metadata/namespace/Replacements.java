@@ -44,7 +44,7 @@ final class Replacements {
     state.scan(
         key(fromFile),
         KeptRows.key(snapshot, Keys.endOf(KeyLayout.REPLACEMENT)),
-        (key, value) ->
+        (key, _) ->
             files.add(Keys.number(KeptRows.keyIn(key), Keys.FIRST_ID)) && files.size() < max);
     return files;
   }

@@ -340,7 +340,7 @@ public final class Reverting {
 
   private static List<byte[]> keys(KvReader rows, byte[] from, byte[] to, int max) {
     List<byte[]> keys = new ArrayList<>();
-    rows.scan(from, to, (key, value) -> keys.size() < max && keys.add(key));
+    rows.scan(from, to, (key, _) -> keys.size() < max && keys.add(key));
     return keys;
   }
 

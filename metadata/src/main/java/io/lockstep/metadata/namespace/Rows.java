@@ -52,7 +52,7 @@ final class Rows {
     byte[] prefix = KeyLayout.links(inode);
     state.scan(
         prefix,
-        (key, value) -> {
+        (key, _) -> {
           long directory = Keys.number(key, Keys.SECOND_ID);
           found[0] = new Link(directory, KeyLayout.nameInLink(key));
           return false;
@@ -64,7 +64,7 @@ final class Rows {
   List<Long> parents(long inode) {
     List<Long> found = new ArrayList<>();
     byte[] prefix = KeyLayout.links(inode);
-    state.scan(prefix, (key, value) -> found.add(Keys.number(key, Keys.SECOND_ID)));
+    state.scan(prefix, (key, _) -> found.add(Keys.number(key, Keys.SECOND_ID)));
     return found;
   }
 

@@ -99,7 +99,7 @@ public final class SnapshotDiff {
     view.scan(
         KeyLayout.name(directory, first),
         Keys.endOf(KeyLayout.names(directory)),
-        (key, value) -> names.add(KeyLayout.nameIn(key).toByteArray()) && names.size() < max);
+        (key, _) -> names.add(KeyLayout.nameIn(key).toByteArray()) && names.size() < max);
     return names;
   }
 
@@ -140,7 +140,7 @@ public final class SnapshotDiff {
     }
     from.scan(
         KeyLayout.links(id),
-        (link, value) -> {
+        (link, _) -> {
           if (to.get(link) != null) {
             commonPath(Keys.number(link, Keys.SECOND_ID), KeyLayout.nameInLink(link))
                 .ifPresent(path -> add(row.setPath(path)));

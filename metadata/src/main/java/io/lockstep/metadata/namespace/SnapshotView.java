@@ -96,7 +96,7 @@ public final class SnapshotView implements KvReader {
       state.scan(
           KeptRows.key(layer, from),
           KeptRows.key(layer, Keys.endOf(KeyLayout.OBJECT)),
-          (kept, value) -> {
+          (kept, _) -> {
             byte[] key = KeptRows.keyIn(kept);
             keys.add(key);
             return keys.size() <= max || !Arrays.equals(keys.pollLast(), key);

@@ -190,7 +190,7 @@ final class Tagging {
     List<Long> queue = new ArrayList<>();
     state.scan(
         KeyLayout.allUntagged(volume),
-        (key, value) -> queue.add(Keys.number(key, Keys.SECOND_ID)) && queue.size() < rowsMax);
+        (key, _) -> queue.add(Keys.number(key, Keys.SECOND_ID)) && queue.size() < rowsMax);
     int rowsLeft = rowsMax;
     for (long directory : queue) {
       if (rowsLeft > 0) {

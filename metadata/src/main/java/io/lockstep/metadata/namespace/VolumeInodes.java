@@ -48,7 +48,7 @@ public final class VolumeInodes implements KvReader {
     state.scan(
         KeyLayout.inode(Keys.numberOr0(state.get(KeyLayout.unindexed()))),
         Keys.endOf(KeyLayout.INODE),
-        (key, value) -> inodes.add(Inode.decode(value)) && inodes.size() <= rowsMax);
+        (_, value) -> inodes.add(Inode.decode(value)) && inodes.size() <= rowsMax);
     inodes.stream().limit(rowsMax).forEach(inode -> put(state, inode));
     state.put(
         KeyLayout.unindexed(),
@@ -90,7 +90,7 @@ public final class VolumeInodes implements KvReader {
     state.scan(
         indexed(from),
         to[0] == KeyLayout.INODE ? indexed(to) : Keys.endOf(KeyLayout.volumeIndexes(volume)),
-        (row, nothing) -> {
+        (row, _) -> {
           byte[] key = KeyLayout.inode(Keys.number(row, Keys.SECOND_ID));
           byte[] value = state.get(key);
           return value == null || visitor.onPair(key, value);

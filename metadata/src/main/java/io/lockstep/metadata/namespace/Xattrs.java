@@ -55,7 +55,7 @@ final class Xattrs {
     byte[] prefix = KeyLayout.xattrs(asked.getInode());
     state.scan(
         prefix,
-        (key, value) -> {
+        (key, _) -> {
           reply.addNames(KeyLayout.nameIn(key));
           return true;
         });

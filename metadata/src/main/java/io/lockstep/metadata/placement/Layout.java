@@ -73,7 +73,7 @@ public final class Layout {
     }
     for (PlacedSet set : sets) {
       for (Member member : set.config().members()) {
-        setsByDaemon.computeIfAbsent(member.daemon(), daemon -> new ArrayList<>()).add(set);
+        setsByDaemon.computeIfAbsent(member.daemon(), _ -> new ArrayList<>()).add(set);
         // The last heartbeat of a member in step may be from the middle of its heal.
         if (member.mode() != MemberMode.RW || replica(set, member).epoch() < set.config().epoch()) {
           long lacking = Math.max(0, bytes(set) - replica(set, member).bytes());
@@ -171,7 +171,7 @@ public final class Layout {
   private void noteKin(UUID daemon, PlacedSet set) {
     Disk.Replica own = sharing.get(set.id());
     if (own != null) {
-      kin.computeIfAbsent(new Kin(daemon, own.kin()), key -> new HashSet<>()).add(set.id());
+      kin.computeIfAbsent(new Kin(daemon, own.kin()), _ -> new HashSet<>()).add(set.id());
     }
   }
 
@@ -219,10 +219,7 @@ public final class Layout {
   /** The same for a replica that moves into its class. */
   Optional<Disk> classTarget(PlacedSet set, List<Place> taken) {
     return best(
-        disks().stream().filter(disk -> mayEnterClass(disk, set, taken)),
-        set,
-        taken,
-        daemon -> true);
+        disks().stream().filter(disk -> mayEnterClass(disk, set, taken)), set, taken, _ -> true);
   }
 
   /** The same for a repair, which borrows another class if its own has no sound disk (P23). */

@@ -43,13 +43,13 @@ public record Loss(Place place, long bytes, boolean needsLargerDisk) {
             .filter(set -> set.config().members().size() >= set.replicas() && set.replicas() > 1)
             .map(set -> new PlacedSet(set.config(), set.replicas(), set.pinned()))
             .toList();
-    Shortage shortage = Shortage.of(new Layout(left, own), set -> true);
+    Shortage shortage = Shortage.of(new Layout(left, own), _ -> true);
     if (!shortage.needsMachine()) {
       return new Loss(lost.place(), shortage.bytes(), false);
     }
     // A cluster with as many machines as replicas relies on a new disk.
     left.add(emptyLike(lost));
-    return new Loss(lost.place(), Shortage.of(new Layout(left, own), set -> true).bytes(), true);
+    return new Loss(lost.place(), Shortage.of(new Layout(left, own), _ -> true).bytes(), true);
   }
 
   private static Disk emptyLike(Disk disk) {

@@ -48,7 +48,7 @@ public record Shortage(int replicas, long bytes, boolean needsMachine) {
     taken.removeIf(place -> place.retirement() != null || (intoClass && !set.belongsOn(place)));
     while (taken.size() < set.replicas()) {
       Optional<Disk> target =
-          entering ? layout.classTarget(set, taken) : layout.target(set, taken, daemon -> true);
+          entering ? layout.classTarget(set, taken) : layout.target(set, taken, _ -> true);
       if (target.isEmpty()) {
         int missing = set.replicas() - taken.size();
         long machines =

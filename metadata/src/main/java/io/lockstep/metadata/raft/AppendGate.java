@@ -83,7 +83,7 @@ final class AppendGate {
       throws IOException {
     try {
       return reply.get(ANSWER_NS, TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       throw interrupted();
     } catch (TimeoutException e) {
       throw new IOException("its disk has not yet flushed the entries", e);
@@ -123,7 +123,7 @@ final class AppendGate {
   private boolean tryEnter() throws InterruptedIOException {
     try {
       return free.tryAcquire(WAIT_NS, TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       throw interrupted();
     }
   }

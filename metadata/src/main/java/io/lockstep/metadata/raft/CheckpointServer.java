@@ -98,7 +98,7 @@ public final class CheckpointServer implements RequestHandler {
     }
     takeCheckpoint
         .get()
-        .whenComplete((taken, failure) -> agent.schedule(0, () -> openTaken(minIndex, responder)));
+        .whenComplete((_, _) -> agent.schedule(0, () -> openTaken(minIndex, responder)));
   }
 
   private void openTaken(long minIndex, Responder responder) {
@@ -154,7 +154,7 @@ public final class CheckpointServer implements RequestHandler {
               begun.step();
               readOn(begun);
             }
-          } catch (IOException e) {
+          } catch (IOException _) {
             // The next request repeats the step, and gets the reason.
           }
         });

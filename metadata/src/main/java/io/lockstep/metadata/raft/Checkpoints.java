@@ -157,7 +157,7 @@ final class Checkpoints implements StateMachineStorage {
           : DurableFiles.list(newest.path()).stream()
               .mapToLong(file -> file.toFile().length())
               .sum();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return 0;
     }
   }

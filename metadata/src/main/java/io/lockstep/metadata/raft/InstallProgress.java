@@ -106,7 +106,7 @@ public final class InstallProgress {
         }
         leftNs = serving.awaitNanos(leftNs);
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       throw new Outcome(ErrorCode.INTERRUPTED, "interrupted while this master installs a state");
     } finally {

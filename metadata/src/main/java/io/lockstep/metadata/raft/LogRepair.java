@@ -110,7 +110,7 @@ public final class LogRepair {
         }
       }
       return false;
-    } catch (IOException | UncheckedIOException e) {
+    } catch (IOException | UncheckedIOException _) {
       return false;
     }
   }
@@ -146,7 +146,7 @@ public final class LogRepair {
         do {
           count = channel.read(bytes);
         } while (count > 0);
-      } catch (IOException e) {
+      } catch (IOException _) {
         Arrays.fill(bytes.array(), bytes.position(), bytes.limit(), UNREAD);
       }
       return bytes.array();
@@ -208,7 +208,7 @@ public final class LogRepair {
     if (Files.notExists(raft)) {
       return segments;
     }
-    try (Stream<Path> files = Files.find(raft, 3, (path, is) -> is.isRegularFile())) {
+    try (Stream<Path> files = Files.find(raft, 3, (_, is) -> is.isRegularFile())) {
       for (Path file : (Iterable<Path>) files::iterator) {
         Matcher name = SEGMENT.matcher(String.valueOf(file.getFileName()));
         if (name.matches()) {
@@ -369,7 +369,7 @@ public final class LogRepair {
         TermIndex applied = LastEntry.of(store);
         return applied == null ? -1 : applied.getIndex();
       }
-    } catch (IOException | RocksKvStore.StoreFailure e) {
+    } catch (IOException | RocksKvStore.StoreFailure _) {
       return UNREADABLE;
     }
   }

@@ -135,8 +135,7 @@ public final class MasterRaft implements ReplicatedLog {
     this.copies = new AgentThread("master-copies", clock, COPIES_WAITING_MAX, events::onFailure);
     this.pace = new AgentThread("master-backoff", clock, 1, events::onFailure);
     this.install =
-        new CheckpointInstall(
-            generations, checkpoints, peers, copies, options.install(), step -> {});
+        new CheckpointInstall(generations, checkpoints, peers, copies, options.install(), _ -> {});
     this.state = new ReplicatedState(generations, checkpoints, directory.raft(), events, install);
     state.setLevelRecord(directory::raiseLevel);
     RaftProperties settings = RaftSettings.of(directory, options.snapshotEntries(), alone);
@@ -145,7 +144,7 @@ public final class MasterRaft implements ReplicatedLog {
             .setServerId(self)
             .setGroup(RaftGroup.valueOf(group, voters))
             .setParameters(transport.parameters())
-            .setStateMachineRegistry(id -> {
+            .setStateMachineRegistry(_ -> {
               RaftSettings.forGroup(settings);
               return state;
             })
@@ -378,7 +377,7 @@ public final class MasterRaft implements ReplicatedLog {
   public long appliedIndex() {
     try {
       return server.getDivision(group).getInfo().getLastAppliedIndex();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return -1;
     }
   }

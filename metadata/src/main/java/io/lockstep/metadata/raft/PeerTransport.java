@@ -393,7 +393,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
             });
     try {
       return answer.get(electionNs + backoff.extraNs(), TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("interrupted while master " + master + " was asked");
     } catch (ExecutionException e) {
@@ -418,7 +418,7 @@ final class PeerTransport implements ServerFactory, RaftServerRpc, RequestHandle
     }
     try {
       incoming.execute(() -> serve(frame, request.getPadding(), responder));
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       responder.fail(ErrorCode.BUSY, "too many requests of other masters");
     }
   }

@@ -81,7 +81,7 @@ public final class RaftMetrics extends MetricRegistries {
 
     @Override
     public LongCounter counter(String name) {
-      return counters.computeIfAbsent(name, n -> new Counter());
+      return counters.computeIfAbsent(name, _ -> new Counter());
     }
 
     @Override

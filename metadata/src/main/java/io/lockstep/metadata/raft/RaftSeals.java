@@ -117,7 +117,7 @@ record RaftSeals(Path directory) {
       }
       List<Seal> fitting = List.of(new Seal(term, 0), new Seal(term, crc(master.getBytes(UTF_8))));
       return seals(VOTE).stream().allMatch(seal -> seal.number() < term || fitting.contains(seal));
-    } catch (NoSuchFileException | IllegalArgumentException e) {
+    } catch (NoSuchFileException | IllegalArgumentException _) {
       return false;
     }
   }
@@ -130,7 +130,7 @@ record RaftSeals(Path directory) {
           entry.getConfigurationEntry().getPeersCount() > 0
               && entry.getUnknownFields().asMap().isEmpty();
       return whole ? Optional.of(entry) : Optional.empty();
-    } catch (NoSuchFileException | InvalidProtocolBufferException e) {
+    } catch (NoSuchFileException | InvalidProtocolBufferException _) {
       return Optional.empty();
     }
   }

@@ -38,7 +38,7 @@ final class RatisThreads {
   void watchLogWriter() {
     try {
       RatisInternals.logWriter(division).execute(this::onLogWriterEnded);
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       onLogWriterEnded();
     }
   }

@@ -38,7 +38,7 @@ public interface ReplicatedLog extends AutoCloseable {
 
   /** Serves the requests about masters, {@link MasterGroup#KINDS}. A model has only one master. */
   default RequestHandler masters() {
-    return (request, payload, responder) -> {
+    return (_, payload, responder) -> {
       payload.release();
       responder.fail(ErrorCode.BAD_REQUEST, "this cluster has one master");
     };

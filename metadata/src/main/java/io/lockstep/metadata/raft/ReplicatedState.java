@@ -80,9 +80,9 @@ final class ReplicatedState extends BaseStateMachine {
   private volatile CheckedRunnable<IOException> onOpened = () -> {};
   private volatile @Nullable RaftSeals seals;
   private volatile LogPosition position = LogPosition.getDefaultInstance();
-  private volatile Consumer<Map<String, String>> masters = all -> {};
-  private volatile UnaryOperator<String> addresses = master -> "";
-  private volatile LevelRecord levelRecord = level -> {};
+  private volatile Consumer<Map<String, String>> masters = _ -> {};
+  private volatile UnaryOperator<String> addresses = _ -> "";
+  private volatile LevelRecord levelRecord = _ -> {};
   private volatile long logBytesMax = Long.MAX_VALUE;
   private volatile Runnable askForCheckpoint = () -> {};
 

@@ -204,7 +204,7 @@ public final class StateRepair {
   private Checkpoint pull(Peer peer, long minIndex) throws IOException, Outcome {
     OpenCheckpointReply pulled =
         new CheckpointPull(
-                checkpoints.partial(), peer, new InstallProgress(SystemClock.INSTANCE), step -> {})
+                checkpoints.partial(), peer, new InstallProgress(SystemClock.INSTANCE), _ -> {})
             .run(Math.max(1, minIndex));
     directory.raiseLevel(FeatureLevel.of(pulled.getLevel()));
     return new Checkpoint(

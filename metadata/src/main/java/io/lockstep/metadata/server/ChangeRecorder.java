@@ -159,7 +159,7 @@ record ChangeRecorder(RequestHandler next, Supplier<MasterContext> leader)
       } else {
         context.submit(
             LogOperation.newBuilder().setRecordEvents(RecordEvents.newBuilder().addNotes(note)),
-            logged -> then.run());
+            _ -> then.run());
       }
     }
 

@@ -180,7 +180,7 @@ final class Control {
             long volume = reply.getVolume().getVolume().getVolume();
             lead.lasting
                 .delegations()
-                .recall(quotas.onConfigured(volume), context.times().operationNs(), code -> {});
+                .recall(quotas.onConfigured(volume), context.times().operationNs(), _ -> {});
           }
           then.accept(reply);
         });
@@ -217,7 +217,7 @@ final class Control {
         && context.level() >= FeatureLevel.FOURTH) {
       context.log(
           LogOperation.newBuilder().setSetTenure(SetTenure.newBuilder().setSession(session)),
-          reply -> then.run());
+          _ -> then.run());
     } else {
       then.run();
     }

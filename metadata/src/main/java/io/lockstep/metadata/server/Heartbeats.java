@@ -149,7 +149,7 @@ final class Heartbeats {
               said.getAddress(),
               said.getIncarnation());
           // A backup from before a raise has a lower level than the daemons, which cannot go back.
-          lead.upgrades.raise(said.getLevel(), raised -> {});
+          lead.upgrades.raise(said.getLevel(), _ -> {});
           daemons.onRegister(said, context.nowNs());
           lead.sets.onHeard(id, said.getIncarnation(), said.getReplicasList());
           then.accept(
@@ -206,7 +206,7 @@ final class Heartbeats {
       reply.setStamp(lead.stamps.of(id));
       reply.setStepDown(said.getDamaged() && lead.oldCopies.tryRelease(id, lead.sets.epochsOf(id)));
       // A daemon that has run since before the backup does not register with a restored master.
-      lead.upgrades.raise(said.getLevel(), raised -> {});
+      lead.upgrades.raise(said.getLevel(), _ -> {});
       lead.revoked.onRemembered(said.getRevokedList(), context.level());
       lead.settler.maybeFetchMissing(said.getReplicasList());
       for (ReplicaRow replica : said.getReplicasList()) {

@@ -113,7 +113,7 @@ final class Historian {
     if (events.equals(RecordEvents.getDefaultInstance())) {
       next.run();
     } else {
-      context.log(LogOperation.newBuilder().setRecordEvents(events), reply -> next.run());
+      context.log(LogOperation.newBuilder().setRecordEvents(events), _ -> next.run());
     }
   }
 

@@ -62,7 +62,7 @@ final class IdentityListing {
         }
       }
     }
-    rows.addAllAway(mounts(away(), each -> true));
+    rows.addAllAway(mounts(away(), _ -> true));
     return Reply.newBuilder().setListIdentities(rows).build();
   }
 

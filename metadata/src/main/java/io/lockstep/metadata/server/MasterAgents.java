@@ -75,7 +75,7 @@ public record MasterAgents(
       if (!queries.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS)) {
         queries.shutdownNow();
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

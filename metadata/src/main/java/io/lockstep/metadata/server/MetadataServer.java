@@ -230,7 +230,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     this.staleReads = new StaleReads(raft, namespace, threads);
     this.commit = new GroupCommit(agents.commit(), raft, options.entriesInFlightMax());
     MasterContext context =
-        new MasterContext(agent, options.times(), raft, commit, peers, daemon -> null);
+        new MasterContext(agent, options.times(), raft, commit, peers, _ -> null);
     DelegationRecalls delegations =
         new DelegationRecalls(context, sessions, this::hasRoomToDelegate);
     this.room = new RoomGate(context, delegations, () -> raft.group().getLacksRoom());
@@ -333,7 +333,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
    * @param then gets the result when it is in the log; on any thread
    */
   public void setAuthority(AuthorityRecord authority, Holder first, Consumer<Reply> then) {
-    commit.submit(Certificates.note(first, clock.wallTimeNs()), noted -> {});
+    commit.submit(Certificates.note(first, clock.wallTimeNs()), _ -> {});
     commit.submit(LogOperation.newBuilder().setSetAuthority(authority), then::accept);
   }
 
@@ -547,7 +547,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     PeerIdentity peer = responder.peer();
     if (!peer.holder().name().isEmpty()) {
       // It may have joined after the backup from which this state was restored.
-      commit.submit(Certificates.note(peer.holder(), clock.wallTimeNs()), noted -> {});
+      commit.submit(Certificates.note(peer.holder(), clock.wallTimeNs()), _ -> {});
     }
     commit.submit(
         LogOperation.newBuilder().setOpenSession(open),

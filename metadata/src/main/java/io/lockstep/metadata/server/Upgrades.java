@@ -53,7 +53,7 @@ final class Upgrades {
   void raiseIfNew(int level) {
     boolean fresh = Objects.equals(context.catalogue(Catalogue::lockdTerm), 0L);
     if (fresh) {
-      raise(level, reply -> {});
+      raise(level, _ -> {});
     }
   }
 

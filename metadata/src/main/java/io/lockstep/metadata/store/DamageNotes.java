@@ -46,7 +46,7 @@ public record DamageNotes(Path data) {
   private String text(Path file) {
     try {
       return Shell.oneLine(new String(Files.readAllBytes(file), UTF_8));
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "a file in " + data + " is damaged";
     }
   }

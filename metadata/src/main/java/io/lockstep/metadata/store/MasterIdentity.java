@@ -92,7 +92,7 @@ record MasterIdentity(long cluster, String master, int level) {
   private static int number(String text) {
     try {
       return Integer.parseInt(text);
-    } catch (NumberFormatException e) {
+    } catch (NumberFormatException _) {
       return 0;
     }
   }

@@ -56,7 +56,7 @@ public final class StoreChecks {
    */
   public static void checkStructure(Path store) throws IOException {
     try {
-      RecordFile.read(manifest(store), Long.MAX_VALUE, head -> {});
+      RecordFile.read(manifest(store), Long.MAX_VALUE, _ -> {});
       AtomicLong next = new AtomicLong(lastChangeInTables(store) + 1);
       for (Path log : writeAheadLogs(store)) {
         RecordFile.read(
@@ -124,7 +124,7 @@ public final class StoreChecks {
     try {
       FileChannel.open(file, StandardOpenOption.READ, DurableFiles.directOption()).close();
       return true;
-    } catch (IOException | UnsupportedOperationException e) {
+    } catch (IOException | UnsupportedOperationException _) {
       return false;
     }
   }
@@ -135,7 +135,7 @@ public final class StoreChecks {
       if (isTable(file)) {
         Files.size(file);
       } else if (file.equals(manifest(file.getParent()))) {
-        long wholeBytes = RecordFile.read(file, manifestBytes, head -> {});
+        long wholeBytes = RecordFile.read(file, manifestBytes, _ -> {});
         if (wholeBytes < manifestBytes) {
           throw RecordFile.damaged(file, wholeBytes);
         }

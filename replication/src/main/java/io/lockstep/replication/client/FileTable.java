@@ -36,7 +36,7 @@ final class FileTable {
   private final CacheDropper openFiles = new PagesOfOpenFiles();
   private final Segments segments = new Segments();
   private volatile CacheDropper dropper = CacheDropper.NONE;
-  private volatile LongConsumer changeListener = inode -> {};
+  private volatile LongConsumer changeListener = _ -> {};
 
   FileTable(Engine engine, QuotaBudgets quota, PiggybackedLeases rides) {
     this.engine = engine;
@@ -105,7 +105,7 @@ final class FileTable {
   void release(long inode) {
     entries.computeIfPresent(
         inode,
-        (i, entry) -> {
+        (_, entry) -> {
           if (entry.users == 1 && !entry.content.file().lease().isSegment()) {
             entry.content.file().pages().onAllClosed();
             quota.volume().onClosed(entry.content.file().buffer());
@@ -160,7 +160,7 @@ final class FileTable {
     Entry _ =
         entries.computeIfAbsent(
             inode,
-            unknown -> {
+            _ -> {
               proposal[0] = rides.propose(inode, mode);
               return null;
             });

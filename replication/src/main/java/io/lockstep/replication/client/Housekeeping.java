@@ -125,7 +125,7 @@ final class Housekeeping {
         // A time that was set without a write has no post-op.
         table.files().stream()
             .filter(file -> file.buffer().timesNeedMaster() && !file.isUnleased())
-            .forEach(file -> file.syncTimes(code -> {}));
+            .forEach(file -> file.syncTimes(_ -> {}));
       }
       idle.complete(
           engine.writes.postOps().isIdle()

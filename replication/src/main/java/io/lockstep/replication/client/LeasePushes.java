@@ -64,7 +64,7 @@ record LeasePushes(
         Request.newBuilder()
             .setReleaseLeases(ReleaseLeases.newBuilder().setAnswers(asked.getId()))
             .build();
-    Gather<Boolean> released = new Gather<>(unused.size(), all -> tell(answer));
+    Gather<Boolean> released = new Gather<>(unused.size(), _ -> tell(answer));
     for (int i = 0; i < unused.size(); i++) {
       Consumer<Boolean> part = released.part(i);
       unused.get(i).lease().letGo(() -> part.accept(true));
@@ -149,6 +149,6 @@ record LeasePushes(
 
   /** Sends a message that may get lost: lockd repeats its questions. */
   private void tell(Request request) {
-    session.ask(request, session.times().memberCallNs(), reply -> {});
+    session.ask(request, session.times().memberCallNs(), _ -> {});
   }
 }

@@ -56,7 +56,7 @@ final class OpenContents implements OpenContent.Owner {
   public void close(long inode) {
     byInode.compute(
         inode,
-        (same, content) -> {
+        (_, content) -> {
           Check.that(content != null, "inode %d is not open", inode);
           return content.removeDescriptor() == 0 ? null : content;
         });

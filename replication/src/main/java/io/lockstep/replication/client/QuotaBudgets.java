@@ -68,7 +68,7 @@ final class QuotaBudgets {
     silentRenewals.set(0);
     rooms =
         room.getAccountsList().stream()
-            .collect(Collectors.toMap(AccountRoom::getAccount, each -> each, (one, same) -> one));
+            .collect(Collectors.toMap(AccountRoom::getAccount, each -> each, (one, _) -> one));
   }
 
   void onRenewed() {
@@ -153,7 +153,7 @@ final class QuotaBudgets {
     for (long account : entries.keySet()) {
       entries.computeIfPresent(
           account,
-          (same, entry) -> {
+          (_, entry) -> {
             if (!entry.budget.isIdle()) {
               return entry;
             }

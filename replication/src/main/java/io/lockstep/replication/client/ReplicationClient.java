@@ -72,7 +72,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   private final OpenContents opened;
   private final Housekeeping housekeeping;
   private final ImplicitSyncs implicitSyncs;
-  private volatile LongConsumer attributesListener = inode -> {};
+  private volatile LongConsumer attributesListener = _ -> {};
 
   private final PiggybackedLeases rides = new PiggybackedLeases();
 

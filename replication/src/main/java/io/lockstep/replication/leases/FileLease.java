@@ -521,7 +521,7 @@ public final class FileLease implements LeaseChannel.Holder {
     }
     if (isHeld()) {
       // The release waits for this entry of the log. It travels while pages and bytes do.
-      user.tellMaster(told -> {});
+      user.tellMaster(_ -> {});
     }
     pages.dropFirst(() -> event(() -> lock.onRecall(lease, now)));
   }

@@ -58,7 +58,7 @@ public final class ConfigCache {
     SetView heard;
     try {
       heard = SetView.of(message);
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       return null;
     }
     long set = heard.config().set();
@@ -84,7 +84,7 @@ public final class ConfigCache {
 
   /** Asks the master. {@code then} runs after its answer, or when none came. */
   void fetch(long set, Runnable then) {
-    waiting.computeIfAbsent(set, s -> new ArrayList<>()).add(then);
+    waiting.computeIfAbsent(set, _ -> new ArrayList<>()).add(then);
     asking.add(set);
     pump();
   }

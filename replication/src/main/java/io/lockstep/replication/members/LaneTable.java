@@ -104,7 +104,7 @@ final class LaneTable {
 
   private void leave(long inode) {
     changes.computeIfPresent(
-        inode, (same, open) -> open.count == 1 ? null : new Changes(open.lane, open.count - 1));
+        inode, (_, open) -> open.count == 1 ? null : new Changes(open.lane, open.count - 1));
   }
 
   synchronized int highestUsed() {

@@ -195,7 +195,7 @@ public final class Members {
 
   /** From now on, reads go to these members of the set only if no other one answers. */
   public void avoid(long set, List<Integer> members) {
-    avoidedBySet.compute(set, (same, before) -> members.isEmpty() ? null : members);
+    avoidedBySet.compute(set, (_, _) -> members.isEmpty() ? null : members);
   }
 
   private boolean isAvoided(SetView view, int member) {
@@ -365,7 +365,7 @@ public final class Members {
     Runnable lent =
         () -> {
           hasLent = true;
-          read(new Route(view, member, Lanes.LENT, reply -> {}), request, onReply);
+          read(new Route(view, member, Lanes.LENT, _ -> {}), request, onReply);
         };
     if (peer == null || !peer.tryServeHere(lent, answered, timeoutNs)) {
       read(view, member, request, onReply);

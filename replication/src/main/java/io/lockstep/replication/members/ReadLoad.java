@@ -36,7 +36,7 @@ final class ReadLoad {
     if (table.size() >= IDLE_MAX && !table.containsKey(address)) {
       table.values().removeIf(load -> load.isIdle(nowNs));
     }
-    return table.computeIfAbsent(address, key -> new ReadLoad(nowNs));
+    return table.computeIfAbsent(address, _ -> new ReadLoad(nowNs));
   }
 
   LaneTable lanes() {

@@ -99,7 +99,7 @@ final class Relays {
 
   private boolean isPaused(long set) {
     return pausedUntilNs.computeIfPresent(
-            set, (same, endNs) -> endNs - session.nowNs() > 0 ? endNs : null)
+            set, (_, endNs) -> endNs - session.nowNs() > 0 ? endNs : null)
         != null;
   }
 
@@ -192,7 +192,7 @@ final class Relays {
   }
 
   private Relay relay(long set) {
-    return relays.computeIfAbsent(set, absent -> new Relay());
+    return relays.computeIfAbsent(set, _ -> new Relay());
   }
 
   private List<Staging> underWay(long set) {

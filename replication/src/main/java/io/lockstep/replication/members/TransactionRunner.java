@@ -164,7 +164,7 @@ public final class TransactionRunner {
   }
 
   private void excuseMembers() {
-    unansweredNs.replaceAll((member, thenNs) -> session.nowNs());
+    unansweredNs.replaceAll((_, _) -> session.nowNs());
   }
 
   private boolean isPaused() {

@@ -95,13 +95,13 @@ public final class Transactions {
     SyncObjects.Builder sync = SyncObjects.newBuilder().setSet(file.set()).addInodes(file.inode());
     run(
         file.set(),
-        (epoch, absent) ->
+        (epoch, _) ->
             Request.newBuilder()
                 .setSyncObjects(sync.setEpoch(epoch))
                 .setPadding(LinkPadding.FRAME)
                 .build(),
         Payload.EMPTY,
-        done -> then.run());
+        _ -> then.run());
   }
 
   /** Has the members begin a sync of this object. Nothing relies on its outcome. */
@@ -110,8 +110,8 @@ public final class Transactions {
     runAt(
         file.set(),
         config(file.set()).epoch(),
-        (epoch, absent) -> Request.newBuilder().setSyncObjects(sync.setEpoch(epoch)).build(),
-        done -> {});
+        (epoch, _) -> Request.newBuilder().setSyncObjects(sync.setEpoch(epoch)).build(),
+        _ -> {});
   }
 
   /** By any thread. The newest known configuration of a set. */

@@ -85,7 +85,7 @@ final class WriteBundler {
       session.run(this::sendGathered);
     }
     Target target = new Target(view.config().set(), view.config().epoch(), member, route.lane());
-    Bundle bundle = gathered.computeIfAbsent(target, absent -> new Bundle(route));
+    Bundle bundle = gathered.computeIfAbsent(target, _ -> new Bundle(route));
     bundle.calls.add(call);
     bundle.sizeBytes += payload.sizeBytes();
     if (bundle.calls.size() == WriteBundle.WRITES_MAX || bundle.sizeBytes >= BUNDLE_BYTES) {

@@ -5,7 +5,7 @@ import java.util.function.Consumer;
 /** Makes the kernel drop its pages of a file before the mount releases the lease (P12). */
 public interface CacheDropper {
   /** No kernel caches. */
-  CacheDropper NONE = (inode, waiting, dropped) -> dropped.run();
+  CacheDropper NONE = (_, _, dropped) -> dropped.run();
 
   /**
    * Called on the agent, which it must not block. {@code dropped} runs once, on any thread, when

@@ -88,7 +88,7 @@ final class DropQueue {
         return false;
       }
       awaitedCount += drop.awaited ? 1 : 0;
-      waiting.computeIfAbsent(drop.node, node -> new ArrayDeque<>()).add(drop);
+      waiting.computeIfAbsent(drop.node, _ -> new ArrayDeque<>()).add(drop);
       changed.signal();
       return true;
     } finally {

@@ -127,7 +127,7 @@ public final class KernelCache {
     this.kernel = kernel;
     this.starter = starter;
     for (int i = 1; i <= THREADS; i++) {
-      Thread thread = new PageProbe(me -> loop());
+      Thread thread = new PageProbe(_ -> loop());
       thread.setName("fuse-invalidate-" + i);
       threads.add(thread);
     }
@@ -165,7 +165,7 @@ public final class KernelCache {
     try {
       return bytes.isEmpty()
           || stalled.await(shared.add(node, bytes), node, bytes, maySpare, timeoutNs);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return false;
     }
@@ -188,7 +188,7 @@ public final class KernelCache {
       if (last != null) {
         last.awaitDoneOrAsleep();
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }
@@ -270,7 +270,7 @@ public final class KernelCache {
   private static boolean isOpenedInTime(CountDownLatch latch, long timeoutNs) {
     try {
       return latch.await(timeoutNs, TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return false;
     }
@@ -307,7 +307,7 @@ public final class KernelCache {
     }
     try {
       probe.awaitDoneOrAsleep();
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     return true;
@@ -381,7 +381,7 @@ public final class KernelCache {
       for (Drop drop = queue.take(); drop != null; drop = queue.take()) {
         serve(drop);
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }
@@ -435,7 +435,7 @@ public final class KernelCache {
       for (Thread thread : all) {
         thread.join(Math.max(1, TimeUnit.NANOSECONDS.toMillis(endNs - System.nanoTime())));
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     return all.stream().noneMatch(Thread::isAlive) && probes.isEmpty();

@@ -35,7 +35,7 @@ final class PageProbe extends Thread {
     Path proc = Path.of("/proc");
     try {
       stat = proc.resolve(Files.readSymbolicLink(proc.resolve("thread-self"))).resolve("stat");
-    } catch (IOException e) {
+    } catch (IOException _) {
       // Then only the end of the call is seen.
       stat = null;
     }
@@ -54,7 +54,7 @@ final class PageProbe extends Thread {
     Path file = stat;
     try {
       return file != null && Files.readString(file).contains(ASLEEP);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

@@ -39,7 +39,7 @@ final class SharedDrops {
   CountDownLatch add(long node, Range bytes) {
     synchronized (next) {
       if (next.putIfAbsent(node, new Batch()) != null) {
-        return next.compute(node, (same, queued) -> queued.with(bytes)).dropped;
+        return next.compute(node, (_, queued) -> queued.with(bytes)).dropped;
       }
     }
     Batch first = new Batch().with(bytes);

@@ -167,7 +167,7 @@ public final class ObjectReads {
               return Request.newBuilder().setReadObjects(bundle).build();
             },
             epochMin(set),
-            (code, reply, payload) -> answer.complete(ReadBundle.results(reply, payload)));
+            (_, reply, payload) -> answer.complete(ReadBundle.results(reply, payload)));
     session.run(runner::start);
     Map<Long, byte[]> whole = new HashMap<>();
     session

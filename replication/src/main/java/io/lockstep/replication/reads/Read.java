@@ -119,7 +119,7 @@ final class Read extends LockOp<Read.Bytes> {
                         .setLength((int) (to - from)))
                 .build(),
         start.epoch(),
-        (code, reply, payload) -> {
+        (code, _, payload) -> {
           if (code.isOk()
               && payload.sizeBytes() < to - from
               && source.buffer().resizes().overlap(stamp)) {

@@ -47,7 +47,7 @@ public final class WholeFiles {
   public void fetch(List<FileReads> files) {
     Map<Long, List<FileReads>> bySet = new TreeMap<>();
     for (FileReads file : files) {
-      bySet.computeIfAbsent(file.source().lease().file().set(), set -> new ArrayList<>()).add(file);
+      bySet.computeIfAbsent(file.source().lease().file().set(), _ -> new ArrayList<>()).add(file);
     }
     List<CompletableFuture<Void>> fetches = new ArrayList<>();
     bySet.forEach((set, ofSet) -> {

@@ -104,12 +104,12 @@ record FileParts(
   /** A failed report ends the lease of the head unclean, too. */
   @Override
   public void beforeReport(Runnable then) {
-    written.report(0, code -> then.run());
+    written.report(0, _ -> then.run());
   }
 
   @Override
   public void beforeRelease(Runnable then) {
-    written.release(code -> then.run());
+    written.release(_ -> then.run());
   }
 
   @Override

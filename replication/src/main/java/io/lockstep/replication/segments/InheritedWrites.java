@@ -90,7 +90,7 @@ final class InheritedWrites {
           .transactions()
           .run(
               object.set(),
-              (epoch, absent) -> Request.newBuilder().setSyncObjects(sync.setEpoch(epoch)).build(),
+              (epoch, _) -> Request.newBuilder().setSyncObjects(sync.setEpoch(epoch)).build(),
               Payload.EMPTY,
               done -> part.accept(done.code()));
     }

@@ -235,7 +235,7 @@ public final class SegmentedFile {
     try {
       parts.await(done -> lease.letGo(() -> done.accept(ErrorCode.OK)));
       head.perform(new AwaitLease(lease, parts.session().operationDeadlineNs()));
-    } catch (Outcome ignored) {
+    } catch (Outcome _) {
       // The flags are set, so the call must not fail. The stores arrive without this wait, too.
     }
   }
@@ -280,7 +280,7 @@ public final class SegmentedFile {
 
   /** On the agent. */
   public void flush(Runnable then) {
-    parts.written().flush(code -> then.run());
+    parts.written().flush(_ -> then.run());
   }
 
   /**

@@ -42,7 +42,7 @@ final class WrittenSegments {
     head.lease().suspension().add(segment.lease().suspension());
     segment.buffer().listen(head.buffer()::onLayoutChanged);
     segment.listen(
-        byInode.computeIfAbsent(segment.buffer().inode(), inode -> new Link(segment, label.get())));
+        byInode.computeIfAbsent(segment.buffer().inode(), _ -> new Link(segment, label.get())));
   }
 
   /** By any thread, while no segment is leased to write. */
@@ -217,7 +217,7 @@ final class WrittenSegments {
               .part(0);
       Agent.Timer[] late = new Agent.Timer[1];
       armSyncDeadline(late, first);
-      segment.sync(0, false, first.andThen(code -> late[0].cancel()));
+      segment.sync(0, false, first.andThen(_ -> late[0].cancel()));
     }
 
     /**

@@ -54,7 +54,7 @@ public final class MountSession {
   private volatile long reportedTerm;
 
   private volatile Clock clusterClock;
-  private volatile LongPredicate replacedCtimes = ctimeNs -> false;
+  private volatile LongPredicate replacedCtimes = _ -> false;
   private volatile Tenure tenure = Tenure.NONE;
   private volatile int leaseBudget;
   private volatile GrowthTerms growth = GrowthTerms.getDefaultInstance();

@@ -64,11 +64,11 @@ public interface Waits {
             try {
               future.get(endNs - System.nanoTime(), TimeUnit.NANOSECONDS);
               return true;
-            } catch (InterruptedException e) {
+            } catch (InterruptedException _) {
               interrupted = true;
-            } catch (ExecutionException e) {
+            } catch (ExecutionException _) {
               return true;
-            } catch (TimeoutException e) {
+            } catch (TimeoutException _) {
               return false;
             }
           }

@@ -309,7 +309,7 @@ public final class Transaction {
 
   private void waitLonger() {
     phase = Phase.SENDING;
-    answers.replaceAll((member, answer) -> answer == Answer.LATE ? Answer.NONE : answer);
+    answers.replaceAll((_, answer) -> answer == Answer.LATE ? Answer.NONE : answer);
     reconnect();
   }
 
@@ -381,7 +381,7 @@ public final class Transaction {
     if (answers.containsValue(Answer.LATE)) {
       waitLonger();
     } else if (codes.values().stream().allMatch(code -> code == ErrorCode.DISCONNECTED)) {
-      answers.replaceAll((member, answer) -> Answer.REFUSED);
+      answers.replaceAll((_, _) -> Answer.REFUSED);
       pauseAndFetch();
     } else if (codes.containsValue(ErrorCode.NO_SPACE)) {
       done(ErrorCode.NO_SPACE, false);

@@ -104,7 +104,7 @@ public final class Descriptor {
 
   private final ExpectedSync expectedSync = new ExpectedSync();
 
-  private volatile LongConsumer appendListener = offset -> {};
+  private volatile LongConsumer appendListener = _ -> {};
 
   public Descriptor(boolean direct, long lossesAtOpen) {
     this.direct = direct;

@@ -67,7 +67,7 @@ public final class FileWrites implements LeaseUser {
   private final WriteBack writeBack;
   private volatile long throughUntilNs;
   private volatile boolean sparesLaterOpens;
-  private volatile Consumer<FileWrites> beforeChanges = file -> {};
+  private volatile Consumer<FileWrites> beforeChanges = _ -> {};
 
   /** Whether the file may have had setuid or setgid under its latest lease. */
   private volatile boolean setuid;
@@ -649,7 +649,7 @@ public final class FileWrites implements LeaseUser {
         .transactions()
         .run(
             file.set(),
-            (epoch, absent) ->
+            (epoch, _) ->
                 Request.newBuilder()
                     .setSyncObjects(
                         SyncObjects.newBuilder()

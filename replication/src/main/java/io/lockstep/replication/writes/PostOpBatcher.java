@@ -52,7 +52,7 @@ public final class PostOpBatcher {
   /** A cycle has ended. */
   void ready(SetPostOps.Item item) {
     sets.computeIfAbsent(
-            item.cycles().file().set(), set -> new SetPostOps(session, transactions, refresher))
+            item.cycles().file().set(), _ -> new SetPostOps(session, transactions, refresher))
         .add(item);
   }
 

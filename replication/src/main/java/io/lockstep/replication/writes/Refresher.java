@@ -120,7 +120,7 @@ final class Refresher {
             then.accept(told[0]);
           }
         };
-    files.forEach(file -> wanted.computeIfAbsent(file, f -> new ArrayList<>()).add(onEach));
+    files.forEach(file -> wanted.computeIfAbsent(file, _ -> new ArrayList<>()).add(onEach));
     pump();
   }
 
@@ -256,7 +256,7 @@ final class Refresher {
         batch.stream().map(Sent::file).toList(),
         Request.newBuilder().setRefreshInodes(body),
         report,
-        reply -> false,
+        _ -> false,
         reply -> {
           takeAccounts(batch, reply.getFileAccounts().getItemsList());
           for (TallyNote note : notes) {

@@ -19,7 +19,7 @@ public final class ReportedGrowth {
 
   /** The part that concerns one account (P50), from now until {@link #forget}. */
   public ReportedGrowth of(long account) {
-    return byAccount.computeIfAbsent(account, same -> new ReportedGrowth());
+    return byAccount.computeIfAbsent(account, _ -> new ReportedGrowth());
   }
 
   public void forget(long account) {

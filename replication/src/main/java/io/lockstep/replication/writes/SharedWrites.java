@@ -35,8 +35,7 @@ public record SharedWrites(
         new PostOpBatcher(session, members.configs(), transactions, refresher),
         new BufferBudget(session.options().bufferBytesMax(), session.waits()),
         set ->
-            slots.computeIfAbsent(
-                set, absent -> new FlushSlots(session.options().flushesInFlightMax())),
+            slots.computeIfAbsent(set, _ -> new FlushSlots(session.options().flushesInFlightMax())),
         listener);
   }
 

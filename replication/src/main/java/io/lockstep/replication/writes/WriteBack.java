@@ -72,7 +72,7 @@ public final class WriteBack {
 
   private @Nullable FirstHold first;
   private boolean pumpPaused;
-  private WholeFileListener listener = (version, bytes) -> {};
+  private WholeFileListener listener = (_, _) -> {};
 
   /** The hold ends as soon as the buffer is empty; the buffer is closed. */
   private boolean ending;

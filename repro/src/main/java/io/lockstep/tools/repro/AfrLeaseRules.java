@@ -31,7 +31,7 @@ final class AfrLeaseRules extends LeaseRules {
   @Override
   public void onGranted(long session, long inode, long lease, LeaseMode mode) {
     if (mode == LeaseMode.EXCLUSIVE) {
-      objects.computeIfAbsent(new Place(session, inode), p -> new HashSet<>()).add(lease);
+      objects.computeIfAbsent(new Place(session, inode), _ -> new HashSet<>()).add(lease);
     }
   }
 

@@ -26,7 +26,7 @@ record CheckReport(long checks, long overlapped) {
   static CheckReport read(Path file) throws IOException {
     try {
       return Json.MAPPER.readValue(Files.readString(file), CheckReport.class);
-    } catch (NoSuchFileException | JacksonException e) {
+    } catch (NoSuchFileException | JacksonException _) {
       return new CheckReport(0, 0);
     }
   }

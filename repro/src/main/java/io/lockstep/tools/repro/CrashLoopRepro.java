@@ -66,7 +66,7 @@ public final class CrashLoopRepro {
   }
 
   public CrashLoopReport run() throws IOException, UserError, Outcome {
-    return run(report -> {});
+    return run(_ -> {});
   }
 
   /** The same; {@code onReport} gets the result before the clean-up. */

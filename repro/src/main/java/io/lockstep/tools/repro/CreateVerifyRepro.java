@@ -81,7 +81,7 @@ public final class CreateVerifyRepro {
   }
 
   public Report run() throws IOException, UserError, Outcome, InterruptedException {
-    return run(report -> {});
+    return run(_ -> {});
   }
 
   /** The same; {@code onReport} gets the result before the clean-up. */

@@ -109,7 +109,7 @@ final class EagerLockWatch implements EagerLockHooks {
 
   /** Counts the pass and returns the delay, for callers that must not block. */
   long draw(Delays.Point point) {
-    passed.computeIfAbsent(point, p -> new AtomicLong()).incrementAndGet();
+    passed.computeIfAbsent(point, _ -> new AtomicLong()).incrementAndGet();
     return delays.drawNs(point);
   }
 

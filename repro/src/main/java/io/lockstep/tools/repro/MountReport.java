@@ -37,7 +37,7 @@ record MountReport(
   static Optional<MountReport> read(Path file) throws IOException {
     try {
       return Optional.of(Json.MAPPER.readValue(Files.readString(file), MountReport.class));
-    } catch (NoSuchFileException | JacksonException e) {
+    } catch (NoSuchFileException | JacksonException _) {
       return Optional.empty();
     }
   }

@@ -72,10 +72,10 @@ final class ScratchSweep {
       task.get(Slowness.HANG_MS, TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
       throw left(e.getCause().getMessage());
-    } catch (TimeoutException | CancellationException e) {
+    } catch (TimeoutException | CancellationException _) {
       task.cancel(false);
       throw left("the clean-up does not end");
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       throw left("interrupted");
     }

@@ -86,7 +86,7 @@ public final class SnapshotRepro {
   }
 
   public Report run() throws IOException, UserError, Outcome, InterruptedException {
-    return run(report -> {});
+    return run(_ -> {});
   }
 
   /** The same; {@code onReport} gets the result before the clean-up. */

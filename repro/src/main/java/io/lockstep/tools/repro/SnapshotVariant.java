@@ -56,7 +56,7 @@ public enum SnapshotVariant {
     public void onTransfer(Generations live) {
       List<byte[]> keys = new ArrayList<>();
       try (KvStore.Batch batch = live.writable().begin()) {
-        batch.scan(FIRST, null, (key, value) -> keys.add(key));
+        batch.scan(FIRST, null, (key, _) -> keys.add(key));
         keys.forEach(batch::delete);
         batch.commit();
       }

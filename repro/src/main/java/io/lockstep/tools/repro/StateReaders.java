@@ -130,7 +130,7 @@ final class StateReaders {
         if (code.advice() != ErrorCode.Advice.RETRY && code != ErrorCode.IO_ERROR) {
           return reply;
         }
-      } catch (Outcome e) {
+      } catch (Outcome _) {
         // No answer: ask again.
       }
       LockSupport.parkNanos(PAUSE_NS);

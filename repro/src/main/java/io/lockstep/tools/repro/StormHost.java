@@ -151,7 +151,7 @@ public final class StormHost implements AutoCloseable {
       for (HostedMount mount : mounts.values()) {
         mount.awaitEnded();
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

@@ -114,7 +114,7 @@ public final class StormRepro {
   }
 
   public Report run() throws IOException, UserError, Outcome, InterruptedException {
-    return run(report -> {});
+    return run(_ -> {});
   }
 
   /** The same; {@code onReport} gets the result before the clean-up. */

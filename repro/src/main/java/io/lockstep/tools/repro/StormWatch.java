@@ -186,7 +186,7 @@ final class StormWatch {
               .filter(line -> line.matches("(Name|Pid|voluntary_ctxt_switches):.*"))
               .map(line -> line.replace('\t', ' '))
               .collect(Collectors.joining(", ")));
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The thread has ended.
       return Optional.empty();
     }

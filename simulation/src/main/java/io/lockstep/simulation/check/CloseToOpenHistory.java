@@ -26,7 +26,7 @@ public final class CloseToOpenHistory {
   private final Map<String, Values> objects = new TreeMap<>();
 
   private Values values(String object) {
-    return objects.computeIfAbsent(object, name -> new Values());
+    return objects.computeIfAbsent(object, _ -> new Values());
   }
 
   /**

@@ -82,7 +82,7 @@ public final class History {
 
   /** The model of a file that gets scattered writes. */
   public ImageModel image(String name) {
-    return images.computeIfAbsent(name, absent -> new ImageModel(name, this::open));
+    return images.computeIfAbsent(name, _ -> new ImageModel(name, this::open));
   }
 
   /** Notes what the files that have a model may hold in a snapshot that is cut now. */
@@ -109,8 +109,8 @@ public final class History {
   }
 
   private void open(FileChange change) {
-    open.computeIfAbsent(change.who, who -> new TreeMap<>())
-        .computeIfAbsent(change.file, file -> new ArrayList<>())
+    open.computeIfAbsent(change.who, _ -> new TreeMap<>())
+        .computeIfAbsent(change.file, _ -> new ArrayList<>())
         .add(change);
   }
 
@@ -321,8 +321,8 @@ public final class History {
 
   private static Cell cell(Map<String, Map<Integer, Cell>> files, String file, int number) {
     return files
-        .computeIfAbsent(file, name -> new TreeMap<>())
-        .computeIfAbsent(number, name -> new Cell());
+        .computeIfAbsent(file, _ -> new TreeMap<>())
+        .computeIfAbsent(number, _ -> new Cell());
   }
 
   /**

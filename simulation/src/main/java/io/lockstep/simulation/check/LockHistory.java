@@ -137,7 +137,7 @@ public final class LockHistory {
   public List<Violation> violations() {
     List<Violation> violations = new ArrayList<>(fenced);
     Map<String, List<Hold>> locks = new TreeMap<>();
-    holds.forEach(hold -> locks.computeIfAbsent(hold.lock, lock -> new ArrayList<>()).add(hold));
+    holds.forEach(hold -> locks.computeIfAbsent(hold.lock, _ -> new ArrayList<>()).add(hold));
     locks.forEach((lock, all) -> {
       all.sort(Comparator.comparingLong(hold -> hold.fromNs));
       overlaps(lock, all, violations);

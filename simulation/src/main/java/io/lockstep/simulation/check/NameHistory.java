@@ -145,7 +145,7 @@ public final class NameHistory {
 
   private void creations(List<Violation> violations) {
     Map<String, List<Creation>> names = new TreeMap<>();
-    creations.forEach(c -> names.computeIfAbsent(c.name, name -> new ArrayList<>()).add(c));
+    creations.forEach(c -> names.computeIfAbsent(c.name, _ -> new ArrayList<>()).add(c));
     names.forEach((name, all) -> {
       List<Creation> winners = all.stream().filter(c -> c.result == Result.DONE).toList();
       if (winners.size() > 1) {
@@ -176,7 +176,7 @@ public final class NameHistory {
     }
 
     int number(String place) {
-      return numbers.computeIfAbsent(place, p -> numbers.size());
+      return numbers.computeIfAbsent(place, _ -> numbers.size());
     }
   }
 
@@ -184,7 +184,7 @@ public final class NameHistory {
     Map<String, Token> tokens = new TreeMap<>();
     births.forEach((token, place) -> tokens.put(token, new Token(place)));
     for (Move move : moves) {
-      Token token = tokens.computeIfAbsent(move.token, name -> new Token("before"));
+      Token token = tokens.computeIfAbsent(move.token, _ -> new Token("before"));
       if (move.result != Result.REFUSED) {
         token.register.write(
             token.number(move.to),
@@ -294,14 +294,14 @@ public final class NameHistory {
     Map<String, Long> firstEnds = new TreeMap<>();
     for (Replacement each : replacements) {
       registers
-          .computeIfAbsent(each.target, name -> new RegisterHistory())
+          .computeIfAbsent(each.target, _ -> new RegisterHistory())
           .write(each.value, each.startNs, each.endNs);
       firstEnds.merge(each.target, each.endNs, Math::min);
     }
     for (Look look : looks) {
       if (look.value > 0) {
         registers
-            .computeIfAbsent(look.target, name -> new RegisterHistory())
+            .computeIfAbsent(look.target, _ -> new RegisterHistory())
             .read(look.value, look.startNs, look.endNs);
       } else if (firstEnds.getOrDefault(look.target, RegisterHistory.NEVER) < look.startNs) {
         String what = look.value == ABSENT ? " did not find it at " : " found no whole file at ";

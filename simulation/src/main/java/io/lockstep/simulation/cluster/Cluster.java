@@ -98,7 +98,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   private PeerDirectory outside(Role role) {
-    return network.peers(new SimNetwork.Who(people, role, () -> 0, null, 0, (address, push) -> {}));
+    return network.peers(new SimNetwork.Who(people, role, () -> 0, null, 0, (_, _) -> {}));
   }
 
   private SimHost newHost(String name) {
@@ -237,7 +237,7 @@ public final class Cluster implements AutoCloseable {
    * may not send it.
    */
   public void ask(String address, Request request, Consumer<Reply> then) {
-    ask(address, request, (reply, payload) -> then.accept(reply));
+    ask(address, request, (reply, _) -> then.accept(reply));
   }
 
   public void ask(String address, Request request, Peer.ReplyHandler then) {
@@ -246,7 +246,7 @@ public final class Cluster implements AutoCloseable {
 
   /** As the others, for a request that may take long. */
   public void ask(String address, Request request, long timeoutNs, Consumer<Reply> then) {
-    ask(address, request, timeoutNs, (reply, payload) -> then.accept(reply));
+    ask(address, request, timeoutNs, (reply, _) -> then.accept(reply));
   }
 
   private void ask(String address, Request request, long timeoutNs, Peer.ReplyHandler then) {

@@ -32,7 +32,7 @@ public final class Lapses {
   /** By directory and name: the session that has last sent a queued removal. */
   private final Map<String, Long> removers = new HashMap<>();
 
-  private ObjLongConsumer<Predicate<String>> listener = (files, sinceNs) -> {};
+  private ObjLongConsumer<Predicate<String>> listener = (_, _) -> {};
   private long endedSession;
   private long endedNs = -1;
   private long lastNs = -1;
@@ -77,7 +77,7 @@ public final class Lapses {
         host.time().note("watch", "the log has ended the session of " + host.name());
         clearedNs.forEach(this::onLapseOf);
         clearedNs.clear();
-        onLapse(name -> true, endedNs);
+        onLapse(_ -> true, endedNs);
       }
     }
   }

@@ -137,14 +137,13 @@ public final class MasterNode {
     PeerDirectory peers =
         variants.peers.wrap(
             "master",
-            network.peers(
-                new SimNetwork.Who(host, Role.MASTER, () -> 0, null, 0, (address, push) -> {})));
+            network.peers(new SimNetwork.Who(host, Role.MASTER, () -> 0, null, 0, (_, _) -> {})));
     Agent queries = host.newAgent("queries");
     MasterAgents agents =
         new MasterAgents(
             host.newAgent("control"),
             host.newAgent("commit"),
-            (session, task) -> queries.execute(task),
+            (_, task) -> queries.execute(task),
             () -> {},
             () -> {});
     MetadataServerOptions options =

@@ -95,7 +95,7 @@ public final class MirrorNode {
             () -> session[0] == null ? 0 : session[0].session(),
             null,
             0,
-            (from, push) -> session[0].onPush(push));
+            (_, push) -> session[0].onPush(push));
     SimLanes peers = new SimLanes(site.network.peers(who));
     session[0] =
         new MasterSession(

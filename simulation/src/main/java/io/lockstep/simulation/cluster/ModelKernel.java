@@ -106,7 +106,7 @@ public final class ModelKernel {
               handle,
               BEHIND_DOTS,
               false,
-              (name, inode, type, next, shown) -> {
+              (name, inode, _, _, _) -> {
                 entries.put(name, inode);
                 return true;
               });
@@ -234,7 +234,7 @@ public final class ModelKernel {
   private final class Notices implements KernelCache.Invalidation {
     @Override
     public void attributes(long node) {
-      inodes.computeIfPresent(node, (same, kept) -> new Inode(kept.attributes, nowNs(), ++version));
+      inodes.computeIfPresent(node, (_, kept) -> new Inode(kept.attributes, nowNs(), ++version));
     }
 
     @Override

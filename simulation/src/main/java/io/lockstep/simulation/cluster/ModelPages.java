@@ -97,7 +97,7 @@ public final class ModelPages {
   }
 
   public Read beginRead(long inode) {
-    Map<Integer, byte[]> filled = pages.computeIfAbsent(inode, absent -> new TreeMap<>());
+    Map<Integer, byte[]> filled = pages.computeIfAbsent(inode, _ -> new TreeMap<>());
     return (offset, bytes) -> {
       if (bytes.length > 0) {
         filled.putIfAbsent(offset, bytes);

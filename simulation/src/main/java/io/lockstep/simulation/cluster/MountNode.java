@@ -283,7 +283,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     run++;
     forget();
     SimNetwork.Who who =
-        new SimNetwork.Who(host, Role.CLIENT, this::session, null, 0, (from, push) -> onPush(push));
+        new SimNetwork.Who(host, Role.CLIENT, this::session, null, 0, (_, push) -> onPush(push));
     PeerDirectory peers = variants.peers.wrap("mount", network.peers(who));
     Threads threads =
         Threads.of(host, fibers::await, (name, loop) -> fibers.start(host, name, loop));
@@ -340,7 +340,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
         pages = new ModelPages(host);
         cacheDropper(pages::dropOnNotice);
         serve(client.options(root.applyAsLong(opened.getRoot()), !readOnly));
-      } catch (Outcome e) {
+      } catch (Outcome _) {
         fibers.sleep(PAUSE_NS);
       }
     }
@@ -392,7 +392,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
 
   /** Writes back, releases all leases and ends the session. Must run on a fiber. */
   public void unmount() {
-    client.close(lost -> {});
+    client.close(_ -> {});
     forget();
     // As a separate event, because the crash ends this fiber, too.
     host.time().at(host.time().nowNs(), "exit", host::crash);

@@ -153,7 +153,7 @@ public final class StorageNode {
               agents,
               failure -> exit("ends: " + failure.getMessage()),
               new StorageDaemon.Parts(
-                  directory -> variants.rows.apply(disk.openRows()),
+                  _ -> variants.rows.apply(disk.openRows()),
                   variants.markRules,
                   variants.healRules,
                   ReplicaRules.PRODUCTION,
@@ -169,7 +169,7 @@ public final class StorageNode {
             "storage",
             network.peers(
                 new SimNetwork.Who(
-                    host, Role.STORAGE, () -> 0, id(), incarnation[0], (address, push) -> {})));
+                    host, Role.STORAGE, () -> 0, id(), incarnation[0], (_, _) -> {})));
     network.listen(host, address(), variants.handlers.wrap(host.name(), daemon));
     daemon.start(address());
   }
@@ -224,7 +224,7 @@ public final class StorageNode {
     try {
       daemon.close();
       kill(power);
-    } catch (PowerCut cut) {
+    } catch (PowerCut _) {
       kill(true);
     }
   }

@@ -77,14 +77,14 @@ public final class Variants {
   boolean handover;
   int stagedBytesMin = EagerLockHooks.PRODUCTION.stagedBytesMin();
 
-  LeaseWatcher leases = mount -> EagerLockHooks.PRODUCTION;
+  LeaseWatcher leases = _ -> EagerLockHooks.PRODUCTION;
   UnaryOperator<EagerLockHooks> hooks = UnaryOperator.identity();
-  PeersWrapper peers = (role, peers) -> peers;
-  Predicate<Push> pushes = push -> true;
+  PeersWrapper peers = (_, peers) -> peers;
+  Predicate<Push> pushes = _ -> true;
   UnaryOperator<RowStore> rows = UnaryOperator.identity();
-  Consumer<Path> directory = root -> {};
+  Consumer<Path> directory = _ -> {};
   UnaryOperator<ReplicatedLog> log = UnaryOperator.identity();
-  HandlerWrapper handlers = (host, handler) -> handler;
+  HandlerWrapper handlers = (_, handler) -> handler;
 
   /** Makes a lockd. */
   public interface LockdMaker {

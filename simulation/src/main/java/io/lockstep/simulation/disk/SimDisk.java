@@ -56,8 +56,8 @@ public final class SimDisk {
 
   private Runnable fill = () -> {};
   private boolean refusesWrites;
-  private Predicate<Path> broken = path -> false;
-  private Predicate<Path> unreadable = path -> false;
+  private Predicate<Path> broken = _ -> false;
+  private Predicate<Path> unreadable = _ -> false;
   private BooleanSupplier lacksDescriptors = () -> false;
   private final List<Observer> observers = new ArrayList<>();
   private final Set<Path> refused = new HashSet<>();
@@ -269,8 +269,8 @@ public final class SimDisk {
 
   /** Cancels all faults of this disk. */
   public void heal() {
-    unreadable = path -> false;
-    broken = path -> false;
+    unreadable = _ -> false;
+    broken = _ -> false;
     lacksDescriptors = () -> false;
     byteNs = 0;
     syncFailures = 0;

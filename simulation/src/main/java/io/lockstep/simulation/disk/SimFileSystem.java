@@ -41,7 +41,7 @@ final class SimFileSystem extends FileSystem {
   /** Puts a node under a name. Without a node, it removes the name. */
   private record Entry(Directory directory, String name, @Nullable Node node) {
     void applyTo(Map<String, Node> entries) {
-      entries.compute(name, (same, before) -> node);
+      entries.compute(name, (_, _) -> node);
     }
   }
 
@@ -197,7 +197,7 @@ final class SimFileSystem extends FileSystem {
     walk(
         "",
         root,
-        (name, node) -> {
+        (_, node) -> {
           inodes++;
           if (node instanceof Directory directory) {
             directory.entries = new TreeMap<>(directory.durable);
@@ -219,7 +219,7 @@ final class SimFileSystem extends FileSystem {
             copy.entries.put(
                 name,
                 node instanceof SimFile file
-                    ? copied.computeIfAbsent(file, same -> file.copy(withUnsynced))
+                    ? copied.computeIfAbsent(file, _ -> file.copy(withUnsynced))
                     : copy((Directory) node, withUnsynced, copied)));
     copy.durable.putAll(copy.entries);
     return copy;
@@ -232,7 +232,7 @@ final class SimFileSystem extends FileSystem {
     root.durable.clear();
     root.durable.putAll(root.entries);
     inodes = 0;
-    walk("", root, (name, node) -> inodes++);
+    walk("", root, (_, _) -> inodes++);
     return files().stream().distinct().mapToLong(SimFile::size).sum();
   }
 
@@ -272,7 +272,7 @@ final class SimFileSystem extends FileSystem {
     walk(
         "",
         root,
-        (name, node) -> {
+        (_, node) -> {
           if (node instanceof Directory directory) {
             directory.entries.values().remove(file);
             directory.durable.values().remove(file);
@@ -290,7 +290,7 @@ final class SimFileSystem extends FileSystem {
     walk(
         "",
         top,
-        (name, node) -> {
+        (_, node) -> {
           if (node instanceof SimFile file) {
             files.add(file);
           }

@@ -108,7 +108,7 @@ public final class LimitedOwners implements RestoreCompanion {
     ByteString name = Application.bytes(DIRECTORY);
     try {
       return vfs.lookup(vfs.options().root(), name).getInode();
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       return vfs.makeDirectory(Application.CALLER, vfs.options().root(), name, 0755).getInode();
     }
   }

@@ -29,7 +29,7 @@ public final class EagerLockWorld implements World<EagerLockWorld> {
       EagerLockRules rules, boolean historicPeer, Function<EagerLock, List<LockEffect>> wake) {
     /** The eager lock of Lockstep, with these rules. */
     public static Machine of(EagerLockRules rules) {
-      return new Machine(rules, false, lock -> List.of());
+      return new Machine(rules, false, _ -> List.of());
     }
   }
 
@@ -304,7 +304,7 @@ public final class EagerLockWorld implements World<EagerLockWorld> {
     ranges.put((long) arrived, range);
     List<LockEffect> effects = lock.onArrive(arrived, Kind.WRITE, range);
     // This write bypasses the buffers, so they must write back first.
-    buffers.replaceAll((buffer, told) -> true);
+    buffers.replaceAll((_, _) -> true);
     return effects;
   }
 
@@ -421,8 +421,8 @@ public final class EagerLockWorld implements World<EagerLockWorld> {
     violate(held == Mode.SHARED && !reads, "writes under a shared lease", start);
     violate(start.epoch() < epoch, "runs at an old epoch", start);
     Range range = ranges.get(start.tx());
-    running.forEach((other, cycle) ->
-        violate(ranges.get(other).overlaps(range), "overlapping writers run", start));
+    running.forEach(
+        (other, _) -> violate(ranges.get(other).overlaps(range), "overlapping writers run", start));
     running.put(start.tx(), start.cycle());
   }
 

@@ -109,10 +109,10 @@ final class Ambush implements SimNetwork.Stalls {
     rush();
     at(
         BodyCase.WRITE_OBJECT,
-        (from, to) -> {
+        (_, _) -> {
           // Most programs now close their files without a sync, and other mounts go on.
           pool.reaction().onAimedFault();
-          at(BodyCase.RELEASE_LEASES, (holder, lockd) -> restartMembers());
+          at(BodyCase.RELEASE_LEASES, (_, _) -> restartMembers());
           return Stall.NONE;
         });
   }
@@ -127,11 +127,11 @@ final class Ambush implements SimNetwork.Stalls {
     rush();
     at(
         BodyCase.TRUNCATE_OBJECT,
-        (mount, member) -> {
+        (_, _) -> {
           pool.reaction().onAimedFault();
           long heldNs = betweenNs(0.1, 1);
           trigger =
-              (from, to, kind) ->
+              (_, _, kind) ->
                   AimedFaults.MAY_SYNC.contains(kind) ? new Stall(heldNs, 0) : Stall.NONE;
           faults.later(heldNs, this::cutPower);
           return Stall.NONE;
@@ -147,7 +147,7 @@ final class Ambush implements SimNetwork.Stalls {
   private void outlastTerm() {
     at(
         random.nextInt(3) == 0 ? BodyCase.TRUNCATE_OBJECT : BodyCase.WRITE_OBJECT,
-        (from, to) -> {
+        (_, _) -> {
           long downNs = betweenNs(0.05, 0.5);
           faults.later(
               0, () -> cluster.masters().nodes().forEach(node -> faults.killMaster(node, downNs)));
@@ -171,7 +171,7 @@ final class Ambush implements SimNetwork.Stalls {
     blows.stop(victims.getFirst(), betweenNs(6, 9));
     at(
         BodyCase.STAT_OBJECT,
-        (from, to) -> {
+        (_, to) -> {
           List<String> others =
               victims.stream()
                   .map(node -> node.host().name())
@@ -236,7 +236,7 @@ final class Ambush implements SimNetwork.Stalls {
 
   private void settleAtStatOf(SimHost behind) {
     trigger =
-        (from, to, kind) -> {
+        (_, to, kind) -> {
           if (kind != BodyCase.STAT_OBJECT || to != behind) {
             return Stall.NONE;
           }

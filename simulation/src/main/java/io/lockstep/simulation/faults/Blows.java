@@ -137,7 +137,7 @@ public final class Blows {
       Request clear =
           Request.newBuilder().setClearLeases(ClearLeases.newBuilder().setOlderThanMs(1)).build();
       time.note("operator", "clears all leases");
-      cluster.ask(cluster.masters().leaderAddress(), clear, reply -> {});
+      cluster.ask(cluster.masters().leaderAddress(), clear, _ -> {});
     }
   }
 
@@ -166,12 +166,12 @@ public final class Blows {
                   .isPresent();
       time.note(node.host().name(), "cannot " + (opens ? "read" : "open") + " some objects");
       node.disk().failReads(bad);
-      node.disk().breakFiles(opens ? file -> false : bad);
+      node.disk().breakFiles(opens ? _ -> false : bad);
       endAfter(
           lastsNs,
           () -> {
-            node.disk().failReads(file -> false);
-            node.disk().breakFiles(file -> false);
+            node.disk().failReads(_ -> false);
+            node.disk().breakFiles(_ -> false);
             stop(node, 0);
           });
     }

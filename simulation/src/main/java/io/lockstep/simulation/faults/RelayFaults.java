@@ -125,7 +125,7 @@ public final class RelayFaults implements Part {
       handler.onRequest(
           Request.newBuilder().setStageBytes(bytes).build(),
           Payload.of(new byte[1]),
-          new Stranger(PeerIdentity.client("stranger", ++strangers, 1, push -> false)));
+          new Stranger(PeerIdentity.client("stranger", ++strangers, 1, _ -> false)));
     }
   }
 

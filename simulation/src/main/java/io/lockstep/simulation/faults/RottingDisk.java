@@ -166,7 +166,7 @@ public final class RottingDisk implements Part {
                 .map(segment -> new ObjectKey(segment.getSet(), segment.getInode()))
                 .reduce(
                     new ObjectKey(names.attributes(state, file.inode()).getSet(), file.inode()),
-                    (earlier, later) -> later));
+                    (_, later) -> later));
   }
 
   private void injure() {

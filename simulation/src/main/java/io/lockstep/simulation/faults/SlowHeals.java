@@ -16,7 +16,7 @@ public final class SlowHeals implements Part {
 
   public SlowHeals(Run run) {
     this.random = run.chance().stream("slow heals");
-    run.variants().withHandlers((host, handler) -> slowing(handler));
+    run.variants().withHandlers((_, handler) -> slowing(handler));
   }
 
   private RequestHandler slowing(RequestHandler handler) {

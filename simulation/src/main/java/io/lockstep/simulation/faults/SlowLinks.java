@@ -38,8 +38,7 @@ final class SlowLinks implements SimNetwork.Stalls {
 
   private long takesNs(Link link) {
     long nowNs = link.from().time().nowNs();
-    return lags.compute(
-            link, (same, lag) -> lag != null && nowNs < lag.endNs() ? lag : anyLag(nowNs))
+    return lags.compute(link, (_, lag) -> lag != null && nowNs < lag.endNs() ? lag : anyLag(nowNs))
         .takesNs();
   }
 

@@ -84,7 +84,7 @@ final class CopyWatch {
   }
 
   void onChangeAnswered(DiskCopy copy) {
-    changing.computeIfPresent(copy, (same, count) -> count == 1 ? null : count - 1);
+    changing.computeIfPresent(copy, (_, count) -> count == 1 ? null : count - 1);
   }
 
   void onRestart(String host) {
@@ -105,7 +105,7 @@ final class CopyWatch {
   /** Another member asks for the length or the bytes of this copy. */
   void onOffered(DiskCopy copy) {
     byte[] bytes = copy.bytes();
-    List<byte[]> known = offered.computeIfAbsent(copy.key(), key -> new ArrayList<>());
+    List<byte[]> known = offered.computeIfAbsent(copy.key(), _ -> new ArrayList<>());
     if (known.stream().noneMatch(each -> Arrays.equals(each, bytes))) {
       known.add(bytes);
     }

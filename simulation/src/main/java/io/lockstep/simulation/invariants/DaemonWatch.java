@@ -11,7 +11,7 @@ import java.util.function.Consumer;
  * of the simulation.
  */
 interface DaemonWatch extends SimDisk.Observer {
-  Consumer<Reply> ANY_ANSWER = reply -> {};
+  Consumer<Reply> ANY_ANSWER = _ -> {};
 
   /** A new run begins. The former one answers nothing any more. */
   void onRestart();

@@ -40,7 +40,7 @@ final class InlineWatch implements DaemonWatch {
     }
     ObjectContext write = request.getWriteObject().getContext();
     unanswered.add(write);
-    return reply -> unanswered.remove(write);
+    return _ -> unanswered.remove(write);
   }
 
   @Override

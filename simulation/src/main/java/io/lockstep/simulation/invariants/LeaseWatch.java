@@ -47,7 +47,7 @@ final class LeaseWatch {
       @Override
       public void afterEvent(long inode, EagerLock lock) {
         lock.checkInvariant();
-        Map<Holder, EagerLock> all = locks.computeIfAbsent(inode, id -> new LinkedHashMap<>());
+        Map<Holder, EagerLock> all = locks.computeIfAbsent(inode, _ -> new LinkedHashMap<>());
         // A lock that the mount has replaced may still get a late event.
         if (lock.held() != null) {
           all.put(holder, lock);

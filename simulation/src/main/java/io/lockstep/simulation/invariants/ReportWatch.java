@@ -54,7 +54,7 @@ final class ReportWatch {
   /** The master answered a heartbeat of a daemon that it knows. */
   void onHeard(DaemonHeartbeat heartbeat, long arrivedNs) {
     Deque<Heard> all =
-        heard.computeIfAbsent(Convert.uuid(heartbeat.getDaemon()), id -> new ArrayDeque<>());
+        heard.computeIfAbsent(Convert.uuid(heartbeat.getDaemon()), _ -> new ArrayDeque<>());
     all.addLast(
         new Heard(
             cluster.masters().reign(),

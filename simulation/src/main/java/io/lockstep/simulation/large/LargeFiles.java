@@ -67,7 +67,7 @@ public final class LargeFiles implements Part {
     // A new segment may wait for a new set.
     this.healthy = faults.kinds().isEmpty() && !run.variants().hasTinySets();
     this.makesSnapshots = random.nextBoolean();
-    run.variants().withPeers((role, peers) -> watching(peers));
+    run.variants().withPeers((_, peers) -> watching(peers));
   }
 
   @Override

@@ -72,7 +72,7 @@ final class LayoutStrike {
   private @Nullable SimHost sender;
   private @Nullable BodyCase lateKind;
   private long arrivalNs;
-  private LongPredicate settlesLate = inode -> false;
+  private LongPredicate settlesLate = _ -> false;
   private final long settlingDelayNs;
   private final Map<Long, Long> sealArrivalsNs = new HashMap<>();
   private int syncsToPowerCut;
@@ -195,7 +195,7 @@ final class LayoutStrike {
     }
     long inode = request.getSealObject().getInode();
     if (request.hasSealObject() && settlesLate.test(inode)) {
-      long sealNs = sealArrivalsNs.computeIfAbsent(inode, first -> time.nowNs() + settlingDelayNs);
+      long sealNs = sealArrivalsNs.computeIfAbsent(inode, _ -> time.nowNs() + settlingDelayNs);
       endNs = Math.max(endNs, sealNs);
       return Math.max(0, sealNs - time.nowNs());
     }

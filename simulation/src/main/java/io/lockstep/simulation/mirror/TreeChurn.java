@@ -55,7 +55,7 @@ public final class TreeChurn {
         entries.clear();
         list(new Entry(0, ByteString.EMPTY, vfs.attributes(vfs.options().root())));
         changeOne();
-      } catch (Outcome e) {
+      } catch (Outcome _) {
         // For example, the name is taken, the file is immutable, or a fault has hit.
       }
     }

@@ -42,7 +42,7 @@ public record WholeImage(SortedMap<String, String> byPath) {
     List<ByteString> names = new ArrayList<>();
     long handle = vfs.directories().open(directory);
     try {
-      vfs.directories().read(handle, 0, false, (name, inode, type, next, all) -> names.add(name));
+      vfs.directories().read(handle, 0, false, (name, _, _, _, _) -> names.add(name));
     } finally {
       vfs.directories().release(handle);
     }

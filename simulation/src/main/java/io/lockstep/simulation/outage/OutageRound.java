@@ -105,7 +105,7 @@ public final class OutageRound {
     judge();
     if (causes.values().stream().anyMatch(Causes::hasLostSession)) {
       // Such a mount may refuse removals for 2 s after its return, which would fail the next round.
-      runCalmly(victim, "pause", program -> victim.fibers().sleep(2 * SECOND_NS));
+      runCalmly(victim, "pause", _ -> victim.fibers().sleep(2 * SECOND_NS));
     }
     return outages.count();
   }

@@ -215,8 +215,7 @@ final class PatientProgram {
                       handle,
                       2,
                       chance.nextBoolean(),
-                      (entry, inode, type, next, attributes) ->
-                          names.put(entry.toStringUtf8(), inode) == null));
+                      (entry, inode, _, _, _) -> names.put(entry.toStringUtf8(), inode) == null));
     } finally {
       vfs.directories().release(handle);
     }

@@ -108,7 +108,7 @@ final class Program {
               handle,
               0,
               false,
-              (called, inode, type, next, shown) ->
+              (called, inode, _, _, _) ->
                   entries.add(DirectoryEntry.newBuilder().setName(called).setInode(inode).build()));
     } finally {
       vfs.directories().release(handle);

@@ -92,7 +92,7 @@ public final class WatchedFiles {
             scene.nodes.stream().flatMap(node -> node.facts().stream()))
         .filter(fact -> !fact.isKnown())
         .forEach(
-            fact -> cluster.time().withdraw("a watched fact, whose change failed or may be lost"));
+            _ -> cluster.time().withdraw("a watched fact, whose change failed or may be lost"));
   }
 
   private boolean needsScene() {

@@ -164,7 +164,7 @@ public final class BurstWork implements Application.Work {
     Optional<Quiet> last =
         board.quiet.stream()
             .filter(each -> each.file().changes() < CHANGES_MAX)
-            .reduce((older, newer) -> newer);
+            .reduce((_, newer) -> newer);
     last.ifPresent(board.quiet::remove);
     change(last.map(Quiet::file).orElseGet(this::newFile), () -> app.time.nowNs() >= endNs);
   }

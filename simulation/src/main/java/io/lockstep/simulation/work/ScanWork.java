@@ -247,7 +247,7 @@ public final class ScanWork implements Application.Work {
       board.pages.remove(key);
     }
     // A read that ends late fills the page that it began with, not the one of a later open.
-    Board.Content page = board.pages.computeIfAbsent(key, absent -> new Board.Content());
+    Board.Content page = board.pages.computeIfAbsent(key, _ -> new Board.Content());
     if (page.value == null) {
       ByteBuffer bytes = ByteBuffer.allocate(Cells.BYTES);
       vfs.files().read(handle, 0, bytes);

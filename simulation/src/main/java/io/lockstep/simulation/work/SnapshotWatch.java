@@ -59,7 +59,7 @@ public final class SnapshotWatch implements Part {
   private void afterEvent() {
     if (cluster.masters().appliedIndex() != seenIndex) {
       seenIndex = cluster.masters().appliedIndex();
-      snapshots().forEach(each -> cuts.computeIfAbsent(each.getSnapshot(), id -> cut()));
+      snapshots().forEach(each -> cuts.computeIfAbsent(each.getSnapshot(), _ -> cut()));
     }
   }
 

@@ -263,7 +263,7 @@ public final class SnapshotWork implements Application.Work {
               handle,
               0,
               false,
-              (name, inode, type, next, attributes) -> {
+              (name, _, _, _, _) -> {
                 String text = name.toStringUtf8();
                 if (text.matches(TOKEN + "[0-9]+")) {
                   numbers.add(Integer.parseInt(text.substring(TOKEN.length())));

@@ -56,7 +56,7 @@ public record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
     TreeImage rest = read(cluster, Cluster.VOLUME, Way.ACCEPTING_LOSS, ".snapshots", snapshot);
     rest.byPath.values().stream()
         .filter(entry -> entry.endsWith(LOST))
-        .forEach(entry -> cluster.time().withdraw("a snapshot's file that a restore has lost"));
+        .forEach(_ -> cluster.time().withdraw("a snapshot's file that a restore has lost"));
     rest.byPath.replaceAll(
         (path, entry) -> entry.endsWith(LOST) ? byPath.getOrDefault(path, entry) : entry);
     rest.requireSameAs(this, "P34 snapshot " + snapshot + " after a restore");
@@ -122,12 +122,7 @@ public record TreeImage(Map<String, String> byPath, Map<Long, String> byInode) {
   static List<String> names(Vfs vfs, long directory) throws Outcome {
     List<String> names = new ArrayList<>();
     long handle = vfs.directories().open(directory);
-    vfs.directories()
-        .read(
-            handle,
-            0,
-            false,
-            (name, inode, type, next, attributes) -> names.add(name.toStringUtf8()));
+    vfs.directories().read(handle, 0, false, (name, _, _, _, _) -> names.add(name.toStringUtf8()));
     vfs.directories().release(handle);
     names.removeAll(List.of(".", ".."));
     return names;

@@ -258,8 +258,7 @@ public final class TreeWork implements Application.Work {
               handle,
               2,
               false,
-              (name, inode, type, next, attributes) ->
-                  files.add(Integer.parseInt(name.toStringUtf8())));
+              (name, _, _, _, _) -> files.add(Integer.parseInt(name.toStringUtf8())));
     } finally {
       vfs.directories().release(handle);
     }

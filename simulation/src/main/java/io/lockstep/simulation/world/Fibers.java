@@ -74,7 +74,7 @@ public final class Fibers implements AutoCloseable {
     fiber.mayRun.acquireUninterruptibly();
     try {
       fiber.body.run();
-    } catch (Killed e) {
+    } catch (Killed _) {
       // Like the end of a killed process, this is not reported.
     } catch (RuntimeException | Error e) {
       fiber.failure = e;
@@ -121,8 +121,7 @@ public final class Fibers implements AutoCloseable {
       throw new Killed();
     }
     long ticket = ++me.ticket;
-    var _ =
-        future.whenComplete((value, failure) -> me.host.after(0, me.name, () -> wake(me, ticket)));
+    var _ = future.whenComplete((_, _) -> me.host.after(0, me.name, () -> wake(me, ticket)));
     me.host.after(me.host.realNs(timeoutNs), me.name, () -> wake(me, ticket));
     yielded.release();
     me.mayRun.acquireUninterruptibly();
@@ -161,7 +160,7 @@ public final class Fibers implements AutoCloseable {
       fiber.killed = true;
       try {
         resume(fiber);
-      } catch (RuntimeException | Error e) {
+      } catch (RuntimeException | Error _) {
         // The simulation is over. Failures while it is shut down mean nothing.
       }
     }

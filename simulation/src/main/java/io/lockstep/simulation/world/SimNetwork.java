@@ -46,7 +46,7 @@ public final class SimNetwork {
 
   /** Decides at each request whether its connection stalls. */
   public interface Stalls {
-    Stalls NONE = (from, to, kind) -> Stall.NONE;
+    Stalls NONE = (_, _, _) -> Stall.NONE;
 
     Stall onSend(SimHost from, SimHost to, Request.BodyCase kind);
   }

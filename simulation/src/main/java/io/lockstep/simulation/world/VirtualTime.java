@@ -66,7 +66,7 @@ public final class VirtualTime {
   private final ArrayDeque<String> notes = new ArrayDeque<>();
   private final Map<String, Integer> withdrawals = new HashMap<>();
   private final List<InvariantWatch> watches = new ArrayList<>();
-  private Consumer<String> live = note -> {};
+  private Consumer<String> live = _ -> {};
   private long nowNs;
   private long order;
   private long steps;

@@ -138,8 +138,8 @@ class ReturnTest {
           Scene.RESTORED.catches(
               "restore keeps estates",
               "metadata.catalogue.Restoring",
-              "estate -> true",
-              "estate -> false"),
+              "_ -> true",
+              "_ -> false"),
           Scene.LOST_ANSWERS.catches(
               "inherits no answers",
               "metadata.catalogue.Estates",

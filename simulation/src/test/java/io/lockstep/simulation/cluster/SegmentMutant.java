@@ -77,8 +77,8 @@ public enum SegmentMutant {
   RELEASES_FILE_FIRST(
       Patch.of(
           "io.lockstep.replication.segments.FileParts",
-          "written.release(code -> then.run());",
-          "then.run(); if (false) written.release(code -> then.run());")),
+          "written.release(_ -> then.run());",
+          "then.run(); if (false) written.release(_ -> then.run());")),
   RELEASES_UNSYNCED(
       Patch.of(
           "io.lockstep.replication.segments.WrittenSegments",

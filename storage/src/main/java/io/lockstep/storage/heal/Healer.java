@@ -273,7 +273,7 @@ public final class Healer {
         boolean wanted =
             found.pendingVersion() != 0 || suspect || failed.containsKey(found.inode());
         if (wanted) {
-          Item item = window.computeIfAbsent(found.inode(), i -> new Item());
+          Item item = window.computeIfAbsent(found.inode(), _ -> new Item());
           item.sourceDirty = DirtyMark.newer(item.sourceDirty, found.dirty());
           if (found.eldest() != 0) {
             item.onSharing(found, member);
@@ -300,7 +300,7 @@ public final class Healer {
     }
     for (Found found : page) {
       if (firstSweep || failed.containsKey(found.inode())) {
-        Item item = window.computeIfAbsent(found.inode(), i -> new Item());
+        Item item = window.computeIfAbsent(found.inode(), _ -> new Item());
         item.ownDirty = found.dirty();
       }
     }

@@ -265,7 +265,7 @@ final class ReplicaKeeper {
       there.lose("the replica is being put aside");
       puttingAside.add(set);
       // Behind the barrier, no disk agent stores or writes out an inline object of the replica.
-      EpochBarrier.run(context, disk -> {}, () -> context.onIo(() -> putAside(record, onDone)));
+      EpochBarrier.run(context, _ -> {}, () -> context.onIo(() -> putAside(record, onDone)));
     } else {
       remove(record, onDone);
     }

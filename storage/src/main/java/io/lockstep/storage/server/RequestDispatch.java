@@ -323,7 +323,7 @@ final class RequestDispatch {
       return;
     }
     call.replica().sweptTerm.accumulateAndGet(request.getTerm(), Math::max);
-    EpochBarrier.run(context, disk -> {}, () -> listMarks(request, call));
+    EpochBarrier.run(context, _ -> {}, () -> listMarks(request, call));
   }
 
   private void listMarks(ListMarks request, Call call) {

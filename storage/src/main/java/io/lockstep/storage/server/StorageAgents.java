@@ -68,7 +68,7 @@ public record StorageAgents(
     io.shutdown();
     try {
       io.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     control.close();

@@ -109,7 +109,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final Heals heals;
   private final Set<Long> inStep = new HashSet<>();
   private Registration registration;
-  private volatile LongConsumer whenRegistered = cluster -> {};
+  private volatile LongConsumer whenRegistered = _ -> {};
   private final RememberedRevocations revoked;
   private volatile BooleanSupplier down = () -> false;
   private volatile String announced = "";

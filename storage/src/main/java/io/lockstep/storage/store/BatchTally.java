@@ -42,7 +42,7 @@ public final class BatchTally {
   private static long decode(byte[] value) {
     try {
       return ByteBuffer.wrap(Checksummed.open(value, "a counter of batches")).getLong();
-    } catch (Outcome damaged) {
+    } catch (Outcome _) {
       return 0;
     }
   }

@@ -105,7 +105,7 @@ final class BlockChecks {
     try {
       try {
         open.read(chunk.limit(length), offset);
-      } catch (BadSector e) {
+      } catch (BadSector _) {
         return wrongByHalves(open, offset, length, unchecked);
       }
       int end = chunk.position();
@@ -141,7 +141,7 @@ final class BlockChecks {
       throws IOException, Outcome {
     try {
       open.read(chunk, offset);
-    } catch (BadSector e) {
+    } catch (BadSector _) {
       return false;
     }
     for (int at = 0; at < chunk.position(); ) {

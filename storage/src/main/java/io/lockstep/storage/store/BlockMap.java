@@ -75,7 +75,7 @@ final class BlockMap {
     try {
       byte[] row = db.mapRow(DbKeys.ofObject(DbKeys.LAYERED, key));
       return row == null ? null : new BlockMap(db, key, MapFormat.decodeHeader(row));
-    } catch (LostLayer e) {
+    } catch (LostLayer _) {
       return new BlockMap(db, key, DAMAGED);
     }
   }

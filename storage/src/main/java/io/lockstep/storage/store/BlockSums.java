@@ -74,7 +74,7 @@ final class BlockSums {
 
   /** Drops groups that can be read again. */
   void trim() {
-    removeGroups((number, group) -> !group.modified);
+    removeGroups((_, group) -> !group.modified);
   }
 
   private void removeGroups(BiPredicate<Integer, Group> gone) {
@@ -148,7 +148,7 @@ final class BlockSums {
       group.known.clear(index, GROUP_BLOCKS);
       modify(group);
     }
-    removeGroups((number, group) -> number >= from);
+    removeGroups((number, _) -> number >= from);
     voidFrom = Math.min(voidFrom, from);
   }
 
@@ -188,15 +188,14 @@ final class BlockSums {
 
   /** Forgets all checksums, in memory and stored. */
   void distrust() {
-    removeGroups((number, group) -> true);
+    removeGroups((_, _) -> true);
     voidFrom = 0;
   }
 
   /** Forgets the checksums of these bytes. */
   void distrust(Regions regions) {
     regions.ranges().forEach(doubted::add);
-    removeGroups(
-        (number, group) -> regions.covers(number * GROUP_BYTES, (number + 1) * GROUP_BYTES));
+    removeGroups((number, _) -> regions.covers(number * GROUP_BYTES, (number + 1) * GROUP_BYTES));
     for (Range range : regions.ranges()) {
       long from = range.offset() / Limits.BLOCK_BYTES;
       long wholeFrom = from + Math.floorMod(-from, GROUP_BLOCKS);
@@ -218,7 +217,7 @@ final class BlockSums {
       for (long block = fromBlock; block < toBlock; block++) {
         forget(block);
       }
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       // A row that cannot be read has no checksum worth keeping.
       voided.set((int) (fromBlock / GROUP_BLOCKS));
     }

@@ -44,7 +44,7 @@ public final class CachedReads {
         // A missing function shows only when it is called.
         libc.preadv2(-1, new long[2], 1, 0, NO_WAIT);
         return libc;
-      } catch (UnsatisfiedLinkError e) {
+      } catch (UnsatisfiedLinkError _) {
         return null;
       }
     }
@@ -68,7 +68,7 @@ public final class CachedReads {
     int fd;
     try {
       fd = descriptor(file);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return Result.UNKNOWN;
     }
     long address = MemoryIO.getInstance().getDirectBufferAddress(target);

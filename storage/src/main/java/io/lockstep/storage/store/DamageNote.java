@@ -34,7 +34,7 @@ public record DamageNote(Path database) {
   private String finding() {
     try {
       return new String(Files.readAllBytes(file()), UTF_8);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return file() + " cannot be read";
     }
   }

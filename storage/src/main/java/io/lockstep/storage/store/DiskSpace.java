@@ -125,7 +125,7 @@ public final class DiskSpace {
   public long availableBytes(long nowNs) {
     try {
       return Math.max(0, free(0, nowNs) - reserveBytes);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return 0;
     }
   }
@@ -204,7 +204,7 @@ public final class DiskSpace {
       return new Room(
           wanted.bytes() == 0 ? 0 : wanted.bytes() + reserveBytes - probe.freeBytes(),
           wanted.inodes() == 0 ? 0 : inodes.lacking(wanted.inodes()));
-    } catch (IOException e) {
+    } catch (IOException _) {
       // No deletion helps a disk that does not answer.
       return Room.UNLIMITED;
     }
@@ -235,7 +235,7 @@ public final class DiskSpace {
   private boolean tryTake(long bytes, long keptBytes, long nowNs) {
     try {
       return free(bytes, nowNs) >= keptBytes;
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The write itself fails, with its own reason.
       return true;
     }

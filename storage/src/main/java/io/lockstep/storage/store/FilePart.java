@@ -51,7 +51,7 @@ record FilePart(Path file, Range bytes) {
           if (!known.contains(block)) {
             channel.read(buffer.rewind(), block * BLOCK);
           }
-        } catch (IOException e) {
+        } catch (IOException _) {
           bad.add(ofBlock(file, block));
         }
       }
@@ -84,7 +84,7 @@ record FilePart(Path file, Range bytes) {
           && BLOCK % Files.getFileStore(file).getBlockSize() == 0) {
         return FileChannel.open(file, StandardOpenOption.READ, DurableFiles.directOption());
       }
-    } catch (IOException | UnsupportedOperationException e) {
+    } catch (IOException | UnsupportedOperationException _) {
       // Without O_DIRECT, the neighbours of a bad block may count as bad, too.
     }
     return FileChannel.open(file, StandardOpenOption.READ);

@@ -61,7 +61,7 @@ public final class FilesystemSync implements AutoCloseable {
       LibC libc = LibraryLoader.create(LibC.class).failImmediately().searchDefault().load();
       int fd = libc.open(directory.toString(), READ_ONLY_CLOSE_ON_EXEC);
       return fd < 0 ? null : new FilesystemSync(libc, fd);
-    } catch (IOException | UnsatisfiedLinkError e) {
+    } catch (IOException | UnsatisfiedLinkError _) {
       return null;
     }
   }

@@ -61,7 +61,7 @@ public final class InlineRows {
     try {
       byte[] row = row(key);
       return new Stat(row.length - HEADER_BYTES, ByteBuffer.wrap(row).getLong(1));
-    } catch (LostLayer damaged) {
+    } catch (LostLayer _) {
       // The object must not pass for absent or empty. Each read of it meets the damage.
       int length = db.inlineRow(key).length - HEADER_BYTES - Integer.BYTES;
       return new Stat(Math.max(1, length), 0);
@@ -197,7 +197,7 @@ public final class InlineRows {
       Files.createDirectories(path.getParent());
       try (InlineDraft draft = draft(key, path)) {
         draft.sync();
-      } catch (LostLayer damaged) {
+      } catch (LostLayer _) {
         // It has no bytes to keep, and must not hold up the others.
       }
     }

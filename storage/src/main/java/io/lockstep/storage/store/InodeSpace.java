@@ -76,7 +76,7 @@ public final class InodeSpace {
       return Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).getFirst()
           + "/"
           + Files.getAttribute(directory, "unix:dev");
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "";
     }
   }
@@ -93,7 +93,7 @@ public final class InodeSpace {
     try {
       return new Count(
           (long) store.getAttribute("totalInodes"), (long) store.getAttribute("freeInodes"));
-    } catch (IOException | UnsupportedOperationException e) {
+    } catch (IOException | UnsupportedOperationException _) {
       return Count.UNLIMITED;
     }
   }

@@ -194,7 +194,7 @@ public final class LayerSweep implements Sweep {
       scattered |= runs.size() > layers.rules().savedReadsMin();
       for (Run run : runs) {
         named
-            .computeIfAbsent(run.layer(), layer -> new BitSet())
+            .computeIfAbsent(run.layer(), _ -> new BitSet())
             .set((int) (run.from() - from), (int) (run.to() - from));
       }
     }

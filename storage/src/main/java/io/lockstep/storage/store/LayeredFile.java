@@ -70,7 +70,7 @@ final class LayeredFile implements ObjectBytes {
       if (part.hasRemaining() && file.size() <= lastBlock) {
         throw new LostLayer(path, lastBlock);
       }
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       throw new LostLayer(path, lastBlock);
     }
   }

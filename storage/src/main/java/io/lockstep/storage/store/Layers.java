@@ -51,8 +51,8 @@ public final class Layers {
 
   private final AtomicLong numbered = new AtomicLong();
   private volatile boolean seriesStored;
-  private volatile Consumer<Family> whenReleased = family -> {};
-  private volatile Consumer<Family> whenRegrouped = family -> {};
+  private volatile Consumer<Family> whenReleased = _ -> {};
+  private volatile Consumer<Family> whenRegrouped = _ -> {};
 
   /** The {@link GrowingLayer}, or a hole. */
   private volatile long growing;

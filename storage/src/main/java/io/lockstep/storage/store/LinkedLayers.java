@@ -68,9 +68,9 @@ public final class LinkedLayers {
         layers.put(layer, new Layer(bytes, known.families));
         common = null;
       }
-      if (bytes >= bytesMin && byFamily.computeIfAbsent(family, f -> new HashSet<>()).add(layer)) {
+      if (bytes >= bytesMin && byFamily.computeIfAbsent(family, _ -> new HashSet<>()).add(layer)) {
         layers
-            .computeIfAbsent(layer, n -> new Layer(bytes, new ArrayList<>(2)))
+            .computeIfAbsent(layer, _ -> new Layer(bytes, new ArrayList<>(2)))
             .families
             .add(family);
         links++;
@@ -103,7 +103,7 @@ public final class LinkedLayers {
     Set<Long> own = byFamily.get(family);
     if (own != null && own.remove(layer)) {
       layers.get(layer).families.remove(family);
-      layers.computeIfPresent(layer, (number, rest) -> rest.families.isEmpty() ? null : rest);
+      layers.computeIfPresent(layer, (_, rest) -> rest.families.isEmpty() ? null : rest);
       byFamily.remove(family, Set.of());
       links--;
       common = null;
@@ -160,7 +160,7 @@ public final class LinkedLayers {
       List<Long> sets = layer.families.stream().sorted(ORDER).map(Family::set).distinct().toList();
       for (int i = 0; i < sets.size() && sets.size() > 1; i++) {
         parts
-            .computeIfAbsent(sets.get(i), set -> new TreeMap<>())
+            .computeIfAbsent(sets.get(i), _ -> new TreeMap<>())
             .merge(sets.getFirst(), layer.bytes, Long::sum);
       }
     }

@@ -43,7 +43,7 @@ final class Loans<F> {
   void end(F family) {
     synchronized (lock) {
       Check.that(open.containsKey(family), "family %s has no loan", family);
-      open.compute(family, (key, count) -> count == 1 ? null : count - 1);
+      open.compute(family, (_, count) -> count == 1 ? null : count - 1);
     }
   }
 

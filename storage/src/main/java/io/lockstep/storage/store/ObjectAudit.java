@@ -49,7 +49,7 @@ public final class ObjectAudit {
    * also find that the object {@link StoredObject#isDamaged is damaged}.
    */
   public List<Long> wrongBlocks(long offset, int blocks) throws Outcome {
-    return wrongBlocks(offset, blocks, (block, bytes) -> {});
+    return wrongBlocks(offset, blocks, (_, _) -> {});
   }
 
   List<Long> wrongBlocks(long offset, int blocks, BlockChecks.Visitor unchecked) throws Outcome {
@@ -176,13 +176,13 @@ public final class ObjectAudit {
    * not filled up. Empty if there is no file.
    */
   public BlockHashes hashesOnDisk(long offset, int blocks) throws Outcome {
-    return hashes(offset, blocks, (block, bytes) -> {});
+    return hashes(offset, blocks, (_, _) -> {});
   }
 
   /** The same, and passes on the checksum of each block. */
   public BlockHashes hashesOnDisk(long offset, int blocks, IntConsumer onSum) throws Outcome {
     return hashes(
-        offset, blocks, (block, bytes) -> onSum.accept(BlockChecks.paddedSum(bytes.duplicate())));
+        offset, blocks, (_, bytes) -> onSum.accept(BlockChecks.paddedSum(bytes.duplicate())));
   }
 
   /**
@@ -226,7 +226,7 @@ public final class ObjectAudit {
       return onDisk(found -> checks.hash(found::readSome, found.size(), offset, blocks, visitor));
     } catch (LostLayer e) {
       throw backing.onLost(e);
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       return new BlockHashes(0);
     } catch (IOException e) {
       throw backing.failed(e);
@@ -241,7 +241,7 @@ public final class ObjectAudit {
     try {
       long data = backing.seek(offset, /* hole= */ false);
       return data == Holes.NONE ? backing.size() : data;
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // The read of these blocks finds out what is damaged.
       return offset;
     }
@@ -282,7 +282,7 @@ public final class ObjectAudit {
       }
       byte[] block = uncheckedBlock(offset);
       return checks.isWrong(offset / BLOCK, ByteBuffer.wrap(block)) ? null : block;
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       return null;
     }
   }
@@ -305,7 +305,7 @@ public final class ObjectAudit {
     } catch (LostLayer e) {
       backing.stop(e);
       return true;
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The row may be whole. The step that needs its bytes reports the failure.
     }
     return false;

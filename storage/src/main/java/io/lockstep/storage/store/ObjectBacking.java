@@ -157,7 +157,7 @@ final class ObjectBacking implements BlockSource {
     }
     try {
       return exists ? Files.getLastModifiedTime(path).to(TimeUnit.NANOSECONDS) : 0;
-    } catch (IOException e) {
+    } catch (IOException _) {
       // Times are informative. A failure of the disk is found when the bytes are used.
       return 0;
     }

@@ -98,7 +98,7 @@ final class ObjectFile implements ObjectBytes {
     if (holders.decrementAndGet() == 0) {
       try {
         channel.close();
-      } catch (IOException e) {
+      } catch (IOException _) {
         // Any failure to write was already reported by sync.
       }
     }

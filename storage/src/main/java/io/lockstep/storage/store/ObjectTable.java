@@ -94,9 +94,9 @@ public final class ObjectTable {
   private final CachedReads cachedReads = new CachedReads();
   private final LinkedHashSet<ObjectKey> forgotten = new LinkedHashSet<>();
   private int sumGroups;
-  private ForeignFiles whenForeign = key -> {};
-  private ForeignFiles whenUnusable = key -> {};
-  private ObjLongConsumer<ObjectKey> whenCorrupt = (key, block) -> {};
+  private ForeignFiles whenForeign = _ -> {};
+  private ForeignFiles whenUnusable = _ -> {};
+  private ObjLongConsumer<ObjectKey> whenCorrupt = (_, _) -> {};
 
   public ObjectTable(
       ReplicaDb db,

@@ -80,7 +80,7 @@ public final class OccupiedBlocks {
         return new Total(Math.min(all, Math.max(reserved.bytes(), bytesOfFiles())), true);
       }
       return new Total(found.bytes() + reserved.bytes(), false);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return new Total(all, true);
     }
   }
@@ -110,7 +110,7 @@ public final class OccupiedBlocks {
         }
       }
       return OptionalLong.of(found.bytes());
-    } catch (IOException e) {
+    } catch (IOException _) {
       return OptionalLong.empty();
     }
   }
@@ -183,7 +183,7 @@ public final class OccupiedBlocks {
       if (run.layer() != BlockMap.HOLE) {
         Path file =
             run.layer() == map.head() ? backing.path() : layers.path(map.family(), run.layer());
-        files.computeIfAbsent(file, path -> new RangeSet()).add(run.bytes());
+        files.computeIfAbsent(file, _ -> new RangeSet()).add(run.bytes());
       }
     }
     return files;

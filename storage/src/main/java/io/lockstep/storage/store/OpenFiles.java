@@ -41,7 +41,7 @@ public final class OpenFiles {
           Math.min(
               UNSYNCED_MAX,
               (limit.find() ? Long.parseLong(limit.group(1)) : USUAL_PROCESS_LIMIT) / 4);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return USUAL_PROCESS_LIMIT / 4;
     }
   }

@@ -45,7 +45,7 @@ public final class OrderlyRuns {
         runs.add(content.getLong());
       }
       return runs;
-    } catch (IOException | Outcome unusable) {
+    } catch (IOException | Outcome _) {
       return List.of();
     }
   }

@@ -43,7 +43,7 @@ final class PageCache {
       int fd = Holes.open(libc, file);
       address = libc.mmap(0, length, NO_ACCESS, SHARED, fd, from, 0);
       libc.close(fd);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
     if (address == MAP_FAILED) {
@@ -68,7 +68,7 @@ final class PageCache {
       int fd = Holes.open(libc, file);
       libc.posix_fadvise(fd, bytes.offset(), bytes.length(), WILL_NEED);
       libc.close(fd);
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The read reports a lost file, too.
     }
   }

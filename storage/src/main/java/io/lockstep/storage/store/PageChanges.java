@@ -41,12 +41,12 @@ final class PageChanges {
             kind,
             from,
             endGroup(change),
-            (key, value) -> {
+            (key, _) -> {
               touched.add(PageId.atEndOf(key));
               return true;
             });
       }
-      touched.forEach(id -> byPage.computeIfAbsent(id, none -> new ArrayList<>()).add(change));
+      touched.forEach(id -> byPage.computeIfAbsent(id, _ -> new ArrayList<>()).add(change));
     }
     boolean emptied = true;
     for (Map.Entry<PageId, List<RowChange>> each : byPage.entrySet()) {

@@ -102,7 +102,7 @@ public final class Prefetch implements Runnable {
       return parts.stream().allMatch(backing.files()::isCached)
           ? null
           : new Prefetch(table, object.key(), parts, false);
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The map is damaged. The read itself reports that.
       return null;
     }
@@ -167,7 +167,7 @@ public final class Prefetch implements Runnable {
           unreadable.addAll(around.findBadBlocks(Set.of()));
         }
       }
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       // If the object has not just changed, the read itself meets the same failure, and reports it.
     }
   }
@@ -178,7 +178,7 @@ public final class Prefetch implements Runnable {
       int count = file.read(DISCARDED.slice(0, (int) bytes.length()), bytes.offset());
       // A read ends early before a bad sector. Asking for the rest would be one more try.
       return count < 0 || count == bytes.length() || bytes.offset() + count >= file.size();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -200,7 +200,7 @@ public final class Prefetch implements Runnable {
       }
       bad.keep(nowNs, nowNs - beginNs);
       object.report(new BadSector(unreadable.getFirst().firstBlock()));
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       // The read itself cannot load the object either, and reports that.
     }
   }

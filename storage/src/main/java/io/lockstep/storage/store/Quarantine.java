@@ -98,7 +98,7 @@ public final class Quarantine {
   private static String reason(Path kept) {
     try {
       return new String(Files.readAllBytes(reasonFile(kept)), StandardCharsets.UTF_8).trim();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "nobody wrote down why";
     }
   }
@@ -155,7 +155,7 @@ public final class Quarantine {
       for (Path file : (Iterable<Path>) files::iterator) {
         sum += Files.isRegularFile(file) ? Files.size(file) : 0;
       }
-    } catch (NoSuchFileException | UncheckedIOException e) {
+    } catch (NoSuchFileException | UncheckedIOException _) {
       // The tree is being shrunk, or a part of it cannot be read: the sum is too low.
     }
     return sum;

@@ -88,7 +88,7 @@ public final class Relatives {
       long[] unmatched, ObjectKey relative, long[] layers, Map<ObjectKey, BitSet> shared) {
     for (int i = 0; i < unmatched.length; i++) {
       if (unmatched[i] != BlockMap.HOLE && unmatched[i] == layers[i]) {
-        shared.computeIfAbsent(relative, key -> new BitSet()).set(i);
+        shared.computeIfAbsent(relative, _ -> new BitSet()).set(i);
         unmatched[i] = BlockMap.HOLE;
       }
     }
@@ -97,7 +97,7 @@ public final class Relatives {
   /** The stored checksum of each block, as {@link HealLoan#sumOf} has them. */
   public static byte[] sums(ReplicaDb db, ObjectKey key, long from, long to)
       throws IOException, Outcome {
-    BlockSums stored = new BlockSums(db, key, groups -> {});
+    BlockSums stored = new BlockSums(db, key, _ -> {});
     ByteBuffer sums = ByteBuffer.allocate(Math.toIntExact(Integer.BYTES * (to - from)));
     for (long block = from; block < to; block++) {
       sums.putInt(stored.isKnown(block) ? stored.sum(block) : HealLoan.SUM_OF_ZEROS);
@@ -142,7 +142,7 @@ public final class Relatives {
         Arrays.fill(layers, (int) (run.from() - from), (int) (run.to() - from), run.layer());
       }
       return layers;
-    } catch (LostLayer e) {
+    } catch (LostLayer _) {
       return layers;
     }
   }

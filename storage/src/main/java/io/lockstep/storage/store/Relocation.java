@@ -181,7 +181,7 @@ public final class Relocation {
             : layers.path(target.family(), group.frozen[index]);
     try {
       return Holes.next(file, offset + BLOCK, offset, /* hole= */ true) == offset;
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The block has left its map meanwhile.
       return true;
     }

@@ -168,7 +168,7 @@ public final class ReplicaDb implements AutoCloseable {
   List<byte[]> keys(byte[] from, byte[] to, int countMax) throws IOException {
     List<byte[]> keys = new ArrayList<>();
     try {
-      rows.scan(from, to, (key, value) -> keys.add(key) && keys.size() < countMax);
+      rows.scan(from, to, (key, _) -> keys.add(key) && keys.size() < countMax);
     } catch (Outcome e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -394,7 +394,7 @@ public final class ReplicaDb implements AutoCloseable {
     rows.scan(
         DbKeys.first(kind),
         DbKeys.behind(kind),
-        (key, value) -> {
+        (_, value) -> {
           values.add(value);
           return true;
         });

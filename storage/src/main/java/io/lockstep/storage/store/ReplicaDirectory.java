@@ -123,10 +123,10 @@ public final class ReplicaDirectory {
     try {
       check(set);
       boolean[] hasObjects = new boolean[1];
-      listObjects(set, inode -> hasObjects[0] = true, stray -> hasObjects[0] = true);
+      listObjects(set, _ -> hasObjects[0] = true, _ -> hasObjects[0] = true);
       ByteBuffer content = content(directory);
       return !hasObjects[0] && content.getLong() == set && content.getLong() == volume;
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       return false;
     }
   }
@@ -281,7 +281,7 @@ public final class ReplicaDirectory {
     try {
       long value = Long.parseUnsignedLong(hex, 16);
       return hex(value).equals(hex) ? value : null;
-    } catch (NumberFormatException e) {
+    } catch (NumberFormatException _) {
       return null;
     }
   }

@@ -119,7 +119,7 @@ public final class ReplicaSpace {
       layers.linked().remove(family, gone);
       // A layer that only one of them has now can get holes.
       kin.forEach(layers::onReleased);
-    } catch (IOException e) {
+    } catch (IOException _) {
       // A sweep has deleted a layer meanwhile, or the disk fails. The former hints stay.
     }
   }

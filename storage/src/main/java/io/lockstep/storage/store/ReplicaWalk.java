@@ -130,7 +130,7 @@ public final class ReplicaWalk implements AutoCloseable {
       if (open != null) {
         open.close();
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       // Nothing was written through it.
     }
     open = null;

@@ -78,7 +78,7 @@ public final class ReservedSpace {
     try {
       return occupied().missingInHead(ranges) == 0
           && !(space.copiesOnWrite() && occupied().hasDataInHead(ranges));
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -88,7 +88,7 @@ public final class ReservedSpace {
     try {
       return ranges.stream().allMatch(range -> blocks().gaps(range).isEmpty())
           && occupied().missingInHead(ranges) == 0;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -109,7 +109,7 @@ public final class ReservedSpace {
   public long bytesNeeded(Range range) {
     try {
       return occupied().missingInHead(occupied().unshared(range));
-    } catch (IOException e) {
+    } catch (IOException _) {
       return range.length();
     }
   }

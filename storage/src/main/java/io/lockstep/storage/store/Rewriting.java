@@ -92,7 +92,7 @@ final class Rewriting {
     try {
       open.read(block, offset);
       return true;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

@@ -190,8 +190,8 @@ public final class RocksRows implements RowStore {
   private @Nullable List<byte[]> fewKeys(byte[] from, byte[] to) {
     List<byte[]> keys = new ArrayList<>();
     try {
-      scan(from, to, (key, value) -> keys.add(key) && keys.size() <= POINT_DELETIONS_MAX);
-    } catch (IOException | Outcome e) {
+      scan(from, to, (key, _) -> keys.add(key) && keys.size() <= POINT_DELETIONS_MAX);
+    } catch (IOException | Outcome _) {
       return null;
     }
     return keys.size() <= POINT_DELETIONS_MAX ? keys : null;

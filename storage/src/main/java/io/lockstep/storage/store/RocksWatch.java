@@ -138,7 +138,7 @@ final class RocksWatch implements AutoCloseable {
     while (!threads.isTerminated()) {
       try {
         threads.awaitTermination(1, TimeUnit.MINUTES);
-      } catch (InterruptedException e) {
+      } catch (InterruptedException _) {
         interrupted = true;
       }
     }

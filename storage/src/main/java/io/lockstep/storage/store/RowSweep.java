@@ -76,7 +76,7 @@ final class RowSweep implements Sweep {
           id,
           unused,
           0,
-          (key, value) -> {
+          (key, _) -> {
             batch.delete(key);
             return true;
           });

@@ -71,7 +71,7 @@ final class RowVersions {
   /** The first stored keys with {@code from <= key < to}. */
   List<byte[]> keys(byte[] from, byte[] to, int countMax) throws IOException {
     List<byte[]> keys = new ArrayList<>();
-    scanStored(from, to, (key, value) -> keys.add(key) && keys.size() < countMax);
+    scanStored(from, to, (key, _) -> keys.add(key) && keys.size() < countMax);
     return keys;
   }
 

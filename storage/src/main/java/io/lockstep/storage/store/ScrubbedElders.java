@@ -34,7 +34,7 @@ public record ScrubbedElders(long from) {
         addShared(object, elder, step, read);
       }
       return read.gaps(step);
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       // The read finds out whether the damaged row is one of this object.
       return List.of(step);
     }
@@ -62,7 +62,7 @@ public record ScrubbedElders(long from) {
     long first = step.offset() / Limits.BLOCK_BYTES;
     long[] theirs = layersOf(map, first, end);
     long[] own = layersOf(object.backing().map(), first, end);
-    BlockSums sums = new BlockSums(object.db(), elder, groups -> {});
+    BlockSums sums = new BlockSums(object.db(), elder, _ -> {});
     for (int i = 0; i < own.length; i++) {
       long block = first + i;
       if (map.isFrozen(theirs[i]) && theirs[i] == own[i] && agree(sums, object.sums(), block)) {

@@ -68,7 +68,7 @@ final class SharedRows implements RowStore {
 
     private void add(RowChange change) {
       if (DbKeys.isOfGroup(change.key)) {
-        changes.computeIfAbsent(DbKeys.object(change.key), object -> new ArrayList<>()).add(change);
+        changes.computeIfAbsent(DbKeys.object(change.key), _ -> new ArrayList<>()).add(change);
       } else {
         change.applyTo(direct);
       }

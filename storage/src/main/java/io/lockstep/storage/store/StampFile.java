@@ -30,7 +30,7 @@ public final class StampFile {
   public StoredStamp read() throws IOException {
     try {
       return StoredStamp.parseFrom(Checksummed.read(file, KIND, VERSION));
-    } catch (NoSuchFileException | Outcome unusable) {
+    } catch (NoSuchFileException | Outcome _) {
       return StoredStamp.getDefaultInstance();
     }
   }

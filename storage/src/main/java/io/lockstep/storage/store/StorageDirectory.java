@@ -82,7 +82,7 @@ public final class StorageDirectory implements AutoCloseable {
       Path root, long expectedCluster, UUID expectedDaemon, UUID fresh) throws Outcome {
     try {
       Files.createDirectories(root, PRIVATE);
-    } catch (FileAlreadyExistsException e) {
+    } catch (FileAlreadyExistsException _) {
       throw new Outcome(
           ErrorCode.INVALID_ARGUMENT,
           "data directory " + root + ": is a file, expected a directory");
@@ -352,7 +352,7 @@ public final class StorageDirectory implements AutoCloseable {
     if (held != null) {
       try {
         held.close();
-      } catch (IOException e) {
+      } catch (IOException _) {
         // Nothing was written through it.
       }
     }

@@ -81,7 +81,7 @@ final class SyncedSequence implements Closeable {
     }
     try {
       return OptionalLong.of(Checksummed.read(path, KIND, VERSION).getLong());
-    } catch (Outcome damaged) {
+    } catch (Outcome _) {
       return OptionalLong.empty();
     }
   }
@@ -96,7 +96,7 @@ final class SyncedSequence implements Closeable {
       unsynced = false;
       try {
         file.force(false);
-      } catch (IOException e) {
+      } catch (IOException _) {
         unsynced = true;
       }
     }
@@ -107,7 +107,7 @@ final class SyncedSequence implements Closeable {
     try {
       file.write(ByteBuffer.wrap(encode(sequence)), 0);
       unsynced = true;
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The change is durable, and the file may be behind: a full disk must not stop the database.
     }
   }
@@ -116,7 +116,7 @@ final class SyncedSequence implements Closeable {
   public void close() {
     try {
       file.close();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The file may be behind the database anyway.
     }
   }

@@ -221,7 +221,7 @@ public final class BackupRun {
     if (job.snapshot().isEmpty() && volume.getMirror()) {
       return cluster.snapshots(job.volume()).stream()
           .filter(row -> row.getState().equals("READY") && row.getPair().getCommittedMs() != 0)
-          .reduce((older, newer) -> newer)
+          .reduce((_, newer) -> newer)
           .orElseThrow(() ->
               UserError.failed(
                   "mirror %s has no whole copy yet: see lockstep mirror status", job.volume()));
@@ -277,7 +277,7 @@ public final class BackupRun {
   private Optional<StoredBackup> newest(List<StoredBackup> all) {
     return all.stream()
         .filter(each -> each.complete() && each.origin().equals(origin))
-        .reduce((older, newer) -> newer);
+        .reduce((_, newer) -> newer);
   }
 
   private JsonNode store(

@@ -67,7 +67,7 @@ final class OwnRestics {
       }
       Files.setLastModifiedTime(file, FileTime.from(Instant.now()));
       return true;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -112,7 +112,7 @@ final class OwnRestics {
           && writer.pid == process.pid()
           && writer.timeMs >= Long.parseLong(lines.get(5))
           && writer.timeMs <= touchedMs + 2 * TOUCH_MS;
-    } catch (IOException | NumberFormatException goneOrTorn) {
+    } catch (IOException | NumberFormatException _) {
       return false;
     }
   }

@@ -64,7 +64,7 @@ final class PrivateMount implements AutoCloseable {
 
   /** Completes with a sentence when the process has ended. */
   CompletableFuture<String> ended() {
-    return process.onExit().thenApply(gone -> problem("has ended").getMessage());
+    return process.onExit().thenApply(_ -> problem("has ended").getMessage());
   }
 
   /** What the mount has done. Fails if it is gone: restic may then have seen an empty directory. */

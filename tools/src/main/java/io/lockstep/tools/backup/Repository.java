@@ -257,6 +257,6 @@ public final class Repository {
   }
 
   private void run(List<String> words) throws UserError, IOException {
-    restic.run(Call.of(words, line -> {}));
+    restic.run(Call.of(words, _ -> {}));
   }
 }

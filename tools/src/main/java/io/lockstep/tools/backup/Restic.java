@@ -155,7 +155,7 @@ final class Restic {
   static JsonNode json(String line) {
     try {
       return Json.MAPPER.readTree(line.replaceFirst("^\\e\\[2K", ""));
-    } catch (JacksonException e) {
+    } catch (JacksonException _) {
       return Json.MAPPER.missingNode();
     }
   }
@@ -234,7 +234,7 @@ final class Restic {
               lock.path("uid").asLong(),
               lock.path("pid").asLong(),
               timeMs));
-    } catch (DateTimeParseException e) {
+    } catch (DateTimeParseException _) {
       return Optional.empty();
     }
   }

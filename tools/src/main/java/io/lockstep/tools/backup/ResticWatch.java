@@ -60,7 +60,7 @@ final class ResticWatch {
       long work = filesDone * PROGRESS_BYTES;
       for (ProcessHandle each : all) {
         Optional<ProcessIdentity> running =
-            ProcessIdentity.of(each.pid()).filter(found -> each.isAlive());
+            ProcessIdentity.of(each.pid()).filter(_ -> each.isAlive());
         if (running.isPresent()) {
           running.filter(found -> own.tryTouch(found, startMs)).ifPresent(recorded::add);
           work += bytesMoved(each).orElse(tick * PROGRESS_BYTES);
@@ -74,7 +74,7 @@ final class ResticWatch {
       }
       try {
         process.waitFor(OwnRestics.TOUCH_MS, TimeUnit.MILLISECONDS);
-      } catch (InterruptedException e) {
+      } catch (InterruptedException _) {
         abort.complete("interrupted");
       }
     }
@@ -87,7 +87,7 @@ final class ResticWatch {
           .filter(line -> line.matches("[rw]char: \\d+"))
           .map(line -> Long.parseLong(line.replaceAll("\\D", "")))
           .reduce(Long::sum);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return Optional.empty();
     }
   }

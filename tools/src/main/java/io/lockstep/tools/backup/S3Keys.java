@@ -111,7 +111,7 @@ final class S3Keys {
         return new Found(keys, said.hasNonNull("Expiration") && words.size() > 1);
       }
       problem = "exit code " + exitCode;
-    } catch (JacksonException e) {
+    } catch (JacksonException _) {
       problem = "its output is not JSON";
     } catch (IOException e) {
       problem = IoReason.of(e);
@@ -126,7 +126,7 @@ final class S3Keys {
     String text;
     try {
       text = new String(Files.readAllBytes(file), UTF_8).replace("\uFEFF", "");
-    } catch (IOException e) {
+    } catch (IOException _) {
       throw UserError.failed(
           "S3 needs keys, and %s cannot be read: name a credentials-file, or set %s and %s",
           file, ID, SECRET);
@@ -137,7 +137,7 @@ final class S3Keys {
       Matcher section = SECTION.matcher(line);
       Matcher key = LINE.matcher(line);
       if (section.lookingAt()) {
-        current = profiles.computeIfAbsent(section.group(1), name -> new HashMap<>());
+        current = profiles.computeIfAbsent(section.group(1), _ -> new HashMap<>());
       } else if (key.matches()) {
         current.put(key.group(1).toUpperCase(Locale.ROOT), key.group(3));
       }

@@ -38,7 +38,7 @@ record SpaceReserve(Path repository) {
         out.write(bytes);
       }
       return true;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

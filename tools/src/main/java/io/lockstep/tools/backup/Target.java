@@ -53,7 +53,7 @@ public final class Target {
     }
     // restic runs in another working directory.
     for (String name : List.of(PASSWORD_FILE, KEYS_FILE, "RESTIC_CACHE_DIR", "RESTIC_CACERT")) {
-      variables.computeIfPresent(name, (key, path) -> Path.of(path).toAbsolutePath().toString());
+      variables.computeIfPresent(name, (_, path) -> Path.of(path).toAbsolutePath().toString());
     }
     if (PASSWORDS.stream().noneMatch(variables::containsKey)) {
       throw UserError.misuse(
@@ -119,7 +119,7 @@ public final class Target {
     try {
       return S3Keys.profiles(keysFile()).values().stream()
           .flatMap(profile -> S3Keys.NAMES.stream().map(profile::get));
-    } catch (UserError e) {
+    } catch (UserError _) {
       // Then restic cannot read them either.
       return Stream.empty();
     }

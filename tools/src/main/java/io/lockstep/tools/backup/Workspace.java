@@ -117,7 +117,7 @@ final class Workspace implements AutoCloseable {
         process
             .inputReader(UTF_8)
             .lines()
-            .reduce((first, second) -> second)
+            .reduce((_, second) -> second)
             .orElse(command[0] + " has failed");
     if (process.onExit().join().exitValue() != 0) {
       throw UserError.failed("%s", last);

@@ -144,7 +144,7 @@ final class MemberView {
   boolean isBack(SetConfigMessage config) {
     try {
       objects(0, 1);
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       return false;
     }
     return config.getMembersList().stream()

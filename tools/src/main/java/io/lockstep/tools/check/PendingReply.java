@@ -39,9 +39,9 @@ final class PendingReply {
   Reply await() {
     try {
       return answer.get(timeoutNs + SLACK_NS, TimeUnit.NANOSECONDS);
-    } catch (TimeoutException e) {
+    } catch (TimeoutException _) {
       return Replies.failure(ErrorCode.TIMED_OUT, "no answer");
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return Replies.failure(ErrorCode.CLOSING, "interrupted");
     } catch (ExecutionException e) {

@@ -51,7 +51,7 @@ final class ChangedBytes implements AutoCloseable {
                 Identity.of(Role.ADMIN),
                 SecretFile.read(address.secretFile()),
                 () -> made.get().session(),
-                (server, push) -> made.get().onPush(push),
+                (_, push) -> made.get().onPush(push),
                 Fatal.INSTANCE));
     MasterSession session =
         new MasterSession(
@@ -102,7 +102,7 @@ final class ChangedBytes implements AutoCloseable {
   @Override
   public void close() {
     try (transport) {
-      client.close(unsent -> {});
+      client.close(_ -> {});
     }
   }
 }

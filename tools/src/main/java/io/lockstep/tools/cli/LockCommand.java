@@ -85,7 +85,7 @@ final class LockCommand extends CommandGroup {
     ListLeasesReply reply = connection.ask(request, ClusterOptions.ASK_NS).getListLeases();
     List<LeaseRow> directories =
         reply.getDirectoriesList().stream()
-            .filter(row -> withDirectories)
+            .filter(_ -> withDirectories)
             .filter(row -> volume == null || row.getVolume().equals(volume.getName()))
             .toList();
     FileNames names =

@@ -401,7 +401,7 @@ final class MachineCommands {
       }
       where.maybeAdviseBoot();
       return ProcessTable.print(
-          output, new LocalProcesses(where.cluster(directory), step -> {}).status());
+          output, new LocalProcesses(where.cluster(directory), _ -> {}).status());
     }
 
     private void refuseDifferences(Optional<JoinToken> given) throws UserError, IOException {
@@ -465,7 +465,7 @@ final class MachineCommands {
       }
       where.start(directory);
       return ProcessTable.print(
-          output, new LocalProcesses(where.cluster(directory), step -> {}).status());
+          output, new LocalProcesses(where.cluster(directory), _ -> {}).status());
     }
   }
 
@@ -503,7 +503,7 @@ final class MachineCommands {
       where.progress().accept("stopping the daemons");
       cluster.stop(directory.roles());
       where.start(directory);
-      return ProcessTable.print(output, new LocalProcesses(cluster, step -> {}).status());
+      return ProcessTable.print(output, new LocalProcesses(cluster, _ -> {}).status());
     }
   }
 

@@ -113,7 +113,7 @@ final class MasterRepairCommand implements Callable<Integer> {
   /** RocksDB may spin on a damaged file. Then its thread is left to end with this command. */
   private boolean readsState(MasterDirectory directory) throws IOException {
     CompletableFuture<Boolean> reads = new CompletableFuture<>();
-    StartWatch watch = StartWatch.begin(data, (kind, text) -> reads.complete(false));
+    StartWatch watch = StartWatch.begin(data, (_, _) -> reads.complete(false));
     try (watch) {
       return reads.completeAsync(() -> isSound(directory)).join();
     }
@@ -122,7 +122,7 @@ final class MasterRepairCommand implements Callable<Integer> {
   private static boolean isSound(MasterDirectory directory) {
     try {
       StateRepair.verify(directory);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
     return LogRepair.readsState(directory);

@@ -112,7 +112,7 @@ final class MetadataCommand extends CommandGroup {
             Calls.await(source, MASTERS, ClusterOptions.ASK_NS).getListMasters().getApplied();
         Backup backup = Backup.open(source, masters.getCluster(), applied, takenNs);
         if (file.equals(STREAM)) {
-          backup.write(System.out, bytes -> {});
+          backup.write(System.out, _ -> {});
         } else {
           write(backup, Path.of(file).toAbsolutePath());
           PrintWriter out = command.commandLine().getOut();
@@ -314,8 +314,7 @@ final class MetadataCommand extends CommandGroup {
           command.commandLine().getOut().println("what this master had is now in " + aside);
           report(restore, stopped.cluster(), around);
         } else {
-          report(
-              restore, restore.run(data, master, newCluster, Instant.now(), bytes -> {}), around);
+          report(restore, restore.run(data, master, newCluster, Instant.now(), _ -> {}), around);
         }
       }
     }

@@ -108,7 +108,7 @@ final class MountCommand implements Callable<Integer> {
                 volume.getName(), volume.getName())
             .flush();
       }
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // No master answers now. The mount waits for one, and fails if none comes.
     }
   }

@@ -109,7 +109,7 @@ final class QuickstartCommand implements Callable<Integer> {
     cache.keepIn(directory);
     LocalCluster cluster = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
     new Quickstart(cluster, progress).start(mountPoint(directory), masters);
-    List<LocalProcesses.Row> rows = new LocalProcesses(cluster, step -> {}).status();
+    List<LocalProcesses.Row> rows = new LocalProcesses(cluster, _ -> {}).status();
     boolean well = rows.stream().allMatch(LocalProcesses.Row::isWell);
     progress.accept(well ? "ready" : "started, but not all of it answers");
     int exitCode = ProcessTable.print(output, rows);
@@ -165,7 +165,7 @@ final class QuickstartCommand implements Callable<Integer> {
     public Integer call() throws UserError, IOException {
       ClusterDirectory directory = existing(where.directory(false, parent));
       LocalCluster cluster = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
-      return ProcessTable.print(output, new LocalProcesses(cluster, step -> {}).status());
+      return ProcessTable.print(output, new LocalProcesses(cluster, _ -> {}).status());
     }
   }
 

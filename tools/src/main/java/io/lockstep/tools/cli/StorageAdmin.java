@@ -260,7 +260,7 @@ final class StorageAdmin {
       DiskDaemons disks = disks(directory, output.err());
       disks.add(disk);
       cluster.note("add-disk", "add disk " + Shell.quote(disk.toAbsolutePath()));
-      ProcessTable.print(output, new LocalProcesses(disks.cluster(), step -> {}).status());
+      ProcessTable.print(output, new LocalProcesses(disks.cluster(), _ -> {}).status());
       return 0;
     }
 

@@ -78,7 +78,7 @@ public final class AdminConnection implements AutoCloseable {
                 Identity.of(role),
                 credentials,
                 () -> made.get() == null ? 0 : made.get().master().session(),
-                (server, push) -> made.get().master().onPush(push),
+                (_, push) -> made.get().master().onPush(push),
                 AdminConnection::onFailure));
     AdminConnection connection = new AdminConnection(peers, peers, masters);
     made.set(connection);

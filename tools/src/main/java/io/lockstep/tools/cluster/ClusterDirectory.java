@@ -129,14 +129,14 @@ public record ClusterDirectory(Path top) {
           .map(line -> new ClusterDirectory(Path.of(line)))
           .filter(ClusterDirectory::exists)
           .toList();
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       return List.of();
     }
   }
 
   /** The latest of {@link #started}. */
   public static Optional<ClusterDirectory> latest() throws IOException {
-    return started().stream().reduce((earlier, later) -> later);
+    return started().stream().reduce((_, later) -> later);
   }
 
   public void becomeLatest() throws IOException {
@@ -286,7 +286,7 @@ public record ClusterDirectory(Path top) {
   public boolean isClient() {
     try {
       return isMachine() && SecretFile.read(secretFile()).holder().isClient();
-    } catch (UserError e) {
+    } catch (UserError _) {
       // The command that needs the certificate reports its loss.
       return false;
     }
@@ -332,7 +332,7 @@ public record ClusterDirectory(Path top) {
     for (String role : storages()) {
       try {
         heard.addAll(StorageDirectory.mastersOf(data(role)));
-      } catch (IOException e) {
+      } catch (IOException _) {
         // One bad disk must not stop the commands of its machine. Its daemon reports it.
       }
     }

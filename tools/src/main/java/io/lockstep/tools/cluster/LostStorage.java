@@ -139,7 +139,7 @@ public record LostStorage(DaemonRow lost, DaemonRow back) {
           return " --dir " + Shell.quote(quickstart.top());
         }
       }
-    } catch (IOException | UserError e) {
+    } catch (IOException | UserError _) {
       // The quickstarts cannot be read: the user knows which cluster was asked.
     }
     return "";

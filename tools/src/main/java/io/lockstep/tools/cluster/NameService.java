@@ -71,7 +71,7 @@ public enum NameService {
       try (InputStream out = process.getInputStream()) {
         answer = new String(out.readAllBytes(), StandardCharsets.UTF_8);
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       // Numbers work without names.
       return Map.of();
     }
@@ -81,6 +81,6 @@ public enum NameService {
         .filter(fields -> fields.length > 2 && fields[2].matches("[0-9]{1,10}"))
         .collect(
             Collectors.toMap(
-                fields -> Long.parseLong(fields[2]), fields -> fields[0], (first, alias) -> first));
+                fields -> Long.parseLong(fields[2]), fields -> fields[0], (first, _) -> first));
   }
 }

@@ -15,7 +15,7 @@ final class OperatorName {
   private static String host() {
     try {
       return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).getFirst();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "unknown";
     }
   }

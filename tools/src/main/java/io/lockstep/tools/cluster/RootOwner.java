@@ -55,7 +55,7 @@ public final class RootOwner {
   private static int id(String owner, String number) throws UserError {
     try {
       return Integer.parseUnsignedInt(number);
-    } catch (NumberFormatException e) {
+    } catch (NumberFormatException _) {
       throw UserError.misuse("--owner is '%s', expected UID:GID, like 1000:1000", owner);
     }
   }

@@ -36,7 +36,7 @@ record RootsMachine(Path top) {
         }
       }
       return false;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -46,7 +46,7 @@ record RootsMachine(Path top) {
       return COMMAND
           .matcher(Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1))
           .find();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // It has just ended.
       return false;
     }

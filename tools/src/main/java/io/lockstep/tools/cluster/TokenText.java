@@ -71,7 +71,7 @@ public final class TokenText {
           && !token.getSecret().isEmpty()) {
         return Optional.of(token);
       }
-    } catch (IllegalArgumentException | InvalidProtocolBufferException e) {
+    } catch (IllegalArgumentException | InvalidProtocolBufferException _) {
       // Not even the encoding is right.
     }
     return Optional.empty();

@@ -85,7 +85,7 @@ public final class Entries {
     }
     try {
       return HomePath.expand(text).toAbsolutePath().normalize();
-    } catch (InvalidPathException e) {
+    } catch (InvalidPathException _) {
       throw refuse(key, value, "a path");
     }
   }
@@ -104,7 +104,7 @@ public final class Entries {
     try {
       InetAddress.getByName(host);
       return HostPort.withoutBrackets(host);
-    } catch (UnknownHostException e) {
+    } catch (UnknownHostException _) {
       throw refuse(key, host, "a known host name or address");
     }
   }

@@ -58,7 +58,7 @@ public final class PastTime {
   public static long ageMs(String name, String text, ZonedDateTime now) throws UserError {
     try {
       return AGE.parse(name, text);
-    } catch (UserError noAge) {
+    } catch (UserError _) {
       Span span =
           span(text, now)
               .orElseThrow(() ->
@@ -87,7 +87,7 @@ public final class PastTime {
       }
       String age = plain.replaceAll("(?i)^-| ago$", "").replaceFirst("(?i)^an? ", "1 ");
       return Optional.of(Span.at(now.toInstant().minusMillis(AGE.parse("the age", age))));
-    } catch (DateTimeException | UserError e) {
+    } catch (DateTimeException | UserError _) {
       return Optional.empty();
     }
   }

@@ -38,7 +38,7 @@ public final class SecretFile {
     try {
       Files.createLink(file, fresh);
       DurableFiles.sync(file.toAbsolutePath().getParent());
-    } catch (FileAlreadyExistsException e) {
+    } catch (FileAlreadyExistsException _) {
       // Keep the existing secret: running processes use it.
     } finally {
       Files.delete(fresh);
@@ -93,9 +93,9 @@ public final class SecretFile {
       return new Credentials.Secret(secret, 0);
     } catch (Outcome e) {
       throw lost(file, e.getMessage());
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       throw lost(file, "no such secret file, expected " + SECRET_BYTES + " bytes in hexadecimal");
-    } catch (IllegalArgumentException e) {
+    } catch (IllegalArgumentException _) {
       throw lost(file, "expected " + SECRET_BYTES + " bytes in hexadecimal");
     } catch (IOException e) {
       throw lost(file, "cannot be read: " + IoReason.of(e));

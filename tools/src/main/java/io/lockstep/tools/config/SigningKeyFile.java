@@ -47,7 +47,7 @@ public record SigningKeyFile(Path path) {
           SigningKey.parseFrom(Base64.getMimeDecoder().decode(text.substring(HEADER.length())));
       Authority.of(key.getAuthority()).check();
       return key;
-    } catch (IOException | Outcome | IllegalArgumentException e) {
+    } catch (IOException | Outcome | IllegalArgumentException _) {
       throw UserError.failed("%s is damaged", path);
     }
   }

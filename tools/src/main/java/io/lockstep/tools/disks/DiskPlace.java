@@ -65,7 +65,7 @@ public record DiskPlace(MountTable mounts) {
     for (String mountPoint : mountPoints()) {
       try {
         disks.add(Path.of(mountPoint));
-      } catch (InvalidPathException e) {
+      } catch (InvalidPathException _) {
         // No command could have been given this name.
       }
     }

@@ -62,7 +62,7 @@ public record FoundBackup(BackupFile stored, long cluster) {
           .filter(stored -> isSound(stored.path(), cluster))
           .findFirst()
           .map(stored -> new FoundBackup(stored, cluster));
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       // It is no daemon's directory, or cannot be read.
       return Optional.empty();
     }
@@ -73,7 +73,7 @@ public record FoundBackup(BackupFile stored, long cluster) {
         InputStream whole = new BufferedInputStream(Files.newInputStream(file))) {
       Restore.verify(whole);
       return Restore.open(header).cluster() == cluster;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

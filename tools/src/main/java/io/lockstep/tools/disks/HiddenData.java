@@ -91,7 +91,7 @@ public final class HiddenData implements AutoCloseable {
     Process child;
     try {
       child = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return Optional.empty();
     }
     if (CompletableFuture.supplyAsync(() -> isReady(child))
@@ -106,7 +106,7 @@ public final class HiddenData implements AutoCloseable {
   private static boolean isReady(Process child) {
     try {
       return child.getInputStream().read() >= 0;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

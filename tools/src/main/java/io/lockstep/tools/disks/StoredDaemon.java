@@ -31,7 +31,7 @@ public record StoredDaemon(long cluster, UUID id) {
     try {
       return Optional.of(
           new StoredDaemon(StorageDirectory.clusterOf(data), StorageDirectory.daemonOf(data)));
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       return Optional.empty();
     }
   }

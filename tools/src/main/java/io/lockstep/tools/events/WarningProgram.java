@@ -61,7 +61,7 @@ public record WarningProgram(String command, long timeoutMs, Consumer<String> co
     try (OutputStream in = process.getOutputStream()) {
       // An event is smaller than a pipe, so this does not block.
       in.write(input);
-    } catch (IOException expected) {
+    } catch (IOException _) {
       // The program need not read its input. Its exit code decides.
     }
     boolean ended = process.waitFor(timeoutMs + KILL_MS, TimeUnit.MILLISECONDS);

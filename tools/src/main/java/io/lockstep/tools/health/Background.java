@@ -19,9 +19,9 @@ final class Background {
   static <T> T await(CompletableFuture<T> result, long timeoutNs, T otherwise) {
     try {
       return result.get(timeoutNs, TimeUnit.NANOSECONDS);
-    } catch (TimeoutException e) {
+    } catch (TimeoutException _) {
       return otherwise;
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return otherwise;
     } catch (ExecutionException e) {

@@ -31,7 +31,7 @@ public record BlockDevice(@Nullable Path statistics) {
       long minor = (device & 0xff) | ((device >> 12) & 0xfff00);
       Path statistics = Path.of("/sys/dev/block", major + ":" + minor, "stat");
       return Files.exists(statistics) ? new BlockDevice(statistics) : UNKNOWN;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return UNKNOWN;
     }
   }
@@ -55,7 +55,7 @@ public record BlockDevice(@Nullable Path statistics) {
       return Files.readString(statistics.resolveSibling(queue + "/rotational")).trim().equals("1")
           ? DiskMedium.ROTATIONAL
           : DiskMedium.NOT_ROTATIONAL;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return DiskMedium.UNKNOWN_MEDIUM;
     }
   }
@@ -81,7 +81,7 @@ public record BlockDevice(@Nullable Path statistics) {
               Stream.of(Files.readString(statistics).trim().split(" +", -1))
                   .mapToLong(Long::parseLong)
                   .toArray());
-    } catch (IOException e) {
+    } catch (IOException _) {
       return Optional.empty();
     }
   }

@@ -43,7 +43,7 @@ public final class DaemonReporter implements Reporter {
       if (!stored.isEmpty()) {
         heard = stored;
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The last list has to do. The probe judges the disk.
     }
   }
@@ -80,7 +80,7 @@ public final class DaemonReporter implements Reporter {
     // If the whole cluster is being stopped, no next leader will come.
     boolean stops = down.getKind() == DownReason.Kind.STOPPED;
     return CompletableFuture.allOf(calls)
-        .thenApply(all -> arrived.isDone() || (stops && !anyRuns.get()))
+        .thenApply(_ -> arrived.isDone() || (stops && !anyRuns.get()))
         .applyToEither(arrived, result -> result);
   }
 }

@@ -72,7 +72,7 @@ final class DiskProbe implements AutoCloseable {
       Set<OpenOption> direct = new HashSet<>(options);
       direct.add(DurableFiles.directOption());
       return FileChannel.open(path, direct);
-    } catch (IOException | IllegalArgumentException | UnsupportedOperationException e) {
+    } catch (IOException | IllegalArgumentException | UnsupportedOperationException _) {
       // Without O_DIRECT, only the write reaches the disk. Any other error comes again.
       block = noise(Long.BYTES);
       return FileChannel.open(path, options);
@@ -96,7 +96,7 @@ final class DiskProbe implements AutoCloseable {
       if (file != null) {
         file.close();
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       // Nothing in it is needed.
     }
   }

@@ -40,7 +40,7 @@ public record LastWords(Path file) {
     byte[] bytes = Arrays.copyOf((text + " ".repeat(FILE_BYTES)).getBytes(UTF_8), FILE_BYTES);
     try {
       Files.write(file, bytes, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The masters and stderr get the reason, too.
     }
   }
@@ -57,7 +57,7 @@ public record LastWords(Path file) {
               .setKind(Kind.valueOf(lines.get(1)))
               .setText(lines.get(2))
               .build());
-    } catch (IOException | IllegalArgumentException e) {
+    } catch (IOException | IllegalArgumentException _) {
       return Optional.empty();
     }
   }

@@ -112,7 +112,7 @@ public final class MasterReporter implements Reporter {
               .setDirectory(data.toString())
               .setFilesystem(InodeSpace.disk(data))
               .build();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The last figures stay. The probe judges the disk.
     }
   }
@@ -146,7 +146,7 @@ public final class MasterReporter implements Reporter {
                     Calls.async(peers.peer(master), request, ANSWER_NS)
                         .thenAccept(reply -> onAnswer(master, reply.getListMasters())))
                 .toArray(CompletableFuture<?>[]::new))
-        .thenApply(answered -> true);
+        .thenApply(_ -> true);
   }
 
   private void onAnswer(String master, ListMastersReply answer) {

@@ -57,7 +57,7 @@ public final class SelfCheck {
   private final Object lock = new Object();
   private volatile boolean hangs;
   private volatile boolean watched;
-  private volatile LongConsumer timed = tookNs -> {};
+  private volatile LongConsumer timed = _ -> {};
 
   @GuardedBy("lock")
   private @Nullable Reporter reporter;

@@ -86,7 +86,7 @@ public final class StartWatch implements AutoCloseable {
           Path details = SELF.resolve("fdinfo").resolve(descriptor.getFileName());
           files.merge(file.toString(), lines(details, "pos"), String::concat);
         }
-      } catch (IOException e) {
+      } catch (IOException _) {
         // It was closed meanwhile.
       }
     }
@@ -101,7 +101,7 @@ public final class StartWatch implements AutoCloseable {
   private static List<Path> entries(String name) {
     try {
       return DurableFiles.list(SELF.resolve(name));
-    } catch (IOException e) {
+    } catch (IOException _) {
       return List.of();
     }
   }
@@ -112,7 +112,7 @@ public final class StartWatch implements AutoCloseable {
       return Files.readAllLines(file).stream()
           .filter(line -> line.startsWith(prefix))
           .collect(Collectors.joining());
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "";
     }
   }

@@ -59,7 +59,7 @@ public final class HttpPort implements AutoCloseable {
     Future<?> deadline = loop.schedule(() -> connection.close(), connectionS, TimeUnit.SECONDS);
     connection
         .closeFuture()
-        .addListener(closed -> {
+        .addListener(_ -> {
           deadline.cancel(false);
           oldestFirst.remove(connection);
         });

@@ -98,7 +98,7 @@ public final class NodeMachine {
     ListMastersReply leader;
     try {
       leader = ClusterSurvey.masters(connection.get());
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       chores.say("no master leads");
       chores.attempt(() -> findMasters(self));
       keepRunning();

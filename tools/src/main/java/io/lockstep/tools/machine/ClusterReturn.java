@@ -82,7 +82,7 @@ public final class ClusterReturn {
     progress.accept("restoring the metadata, which takes at least 10 s");
     PrivateDirectory.make(directory.top());
     backup.outlastLeases();
-    backup.run(known.own(), self.name(), /* newCluster= */ false, Instant.now(), bytes -> {});
+    backup.run(known.own(), self.name(), /* newCluster= */ false, Instant.now(), _ -> {});
     if (backup.authority().isEmpty()) {
       DurableFiles.deleteTree(known.own());
       throw UserError.failed(

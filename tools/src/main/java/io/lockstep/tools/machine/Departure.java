@@ -138,7 +138,7 @@ final class Departure {
       throw e;
     }
     for (DaemonRow daemon : own) {
-      Rebuild.await(connection, daemon.getDaemon(), moves -> {});
+      Rebuild.await(connection, daemon.getDaemon(), _ -> {});
     }
     DoomedVolumes.all(connection)
         .on(own.stream().map(DaemonRow::getDaemon).toList())

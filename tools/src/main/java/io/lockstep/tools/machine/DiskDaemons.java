@@ -163,7 +163,7 @@ public record DiskDaemons(LocalCluster cluster, Consumer<String> progress) {
     try {
       return StorageDirectory.daemonOf(cluster.directory().data(role))
           .equals(Convert.uuid(daemon.getDaemon()));
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       return cluster.live(role).isEmpty() && name(role).equals(daemon.getName());
     }
   }

@@ -62,7 +62,7 @@ public record KnownMasters(ClusterDirectory directory) {
     try (AdminConnection connection = connect()) {
       connection.status(ASK_NS);
       return true;
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       return false;
     }
   }
@@ -77,7 +77,7 @@ public record KnownMasters(ClusterDirectory directory) {
     }
     try {
       return SigningKeyFile.beside(directory.secretFile()).read().getCluster();
-    } catch (UserError e) {
+    } catch (UserError _) {
       return new ClusterIdFile(directory).read();
     }
   }
@@ -97,7 +97,7 @@ public record KnownMasters(ClusterDirectory directory) {
         }
       }
       return false;
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       // The process of a damaged directory says what is wrong, and the other one can run.
       return false;
     }
@@ -178,7 +178,7 @@ public record KnownMasters(ClusterDirectory directory) {
         if (!StorageDirectory.mastersOf(directory.data(role)).isEmpty()) {
           StorageDirectory.keepMasters(directory.data(role), addresses);
         }
-      } catch (IOException e) {
+      } catch (IOException _) {
         // One bad disk must not keep the others from starting. Its daemon reports it.
       }
     }

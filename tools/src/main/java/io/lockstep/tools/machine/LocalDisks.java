@@ -46,7 +46,7 @@ record LocalDisks(ClusterDirectory directory, Consumer<String> progress) {
 
   /** Refuses what {@link #beginOrResume} would refuse, and changes nothing. */
   void check(List<Path> given) throws IOException, UserError {
-    new LocalDisks(directory, warning -> {}).plan(given);
+    new LocalDisks(directory, _ -> {}).plan(given);
   }
 
   private Plan plan(List<Path> given) throws IOException, UserError {

@@ -195,7 +195,7 @@ public final class Machine {
 
   /** The cluster would refuse the former certificate at once, and with it their unsent work. */
   private void refuseWhileMounted() throws IOException, UserError {
-    List<ReadyFile> mounts = new LocalProcesses(cluster, step -> {}).mounts();
+    List<ReadyFile> mounts = new LocalProcesses(cluster, _ -> {}).mounts();
     if (!mounts.isEmpty()) {
       throw UserError.failed(
           "nothing was changed, because a new certificate would cut off the mount at %s;"

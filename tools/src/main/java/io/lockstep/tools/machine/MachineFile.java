@@ -83,7 +83,7 @@ public record MachineFile(String name, String listen, int port, String zone) {
             "--listen is \"%s\", which means %s here, so no other machine could connect; give this machine's address (hostname -I shows it), or write that address for %s into /etc/hosts",
             host, address.getHostAddress(), host);
       }
-    } catch (UnknownHostException e) {
+    } catch (UnknownHostException _) {
       // The start of the daemons reports that.
     }
   }

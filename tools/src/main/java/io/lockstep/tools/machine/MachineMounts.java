@@ -245,7 +245,7 @@ public final class MachineMounts {
     Process command = new ProcessBuilder(words).redirectErrorStream(true).start();
     command.getOutputStream().close();
     try (BufferedReader output = command.inputReader(StandardCharsets.UTF_8)) {
-      return output.lines().reduce("", (earlier, later) -> later).replaceFirst("^lockstep: ", "");
+      return output.lines().reduce("", (_, later) -> later).replaceFirst("^lockstep: ", "");
     }
   }
 }

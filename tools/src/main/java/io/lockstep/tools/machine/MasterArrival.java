@@ -42,7 +42,7 @@ record MasterArrival(LocalCluster cluster, AdminConnection connection) {
             && list(own.get().address()).getApplied() >= goal) {
           return;
         }
-      } catch (Outcome e) {
+      } catch (Outcome _) {
         // The next round shows whether the master has stopped.
       }
       LockSupport.parkNanos(PAUSE_NS);

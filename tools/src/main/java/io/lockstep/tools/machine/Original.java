@@ -81,7 +81,7 @@ record Original(LocalCluster cluster, String machine, Map<String, String> addres
         }
       }
       return true;
-    } catch (UnknownHostException e) {
+    } catch (UnknownHostException _) {
       return false;
     }
   }

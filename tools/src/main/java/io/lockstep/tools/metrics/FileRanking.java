@@ -75,7 +75,7 @@ final class FileRanking {
     double seconds = reports.stream().mapToDouble(report -> report.getSpanNs() / 1e9).sum();
     for (FileReport report : reports) {
       for (FileWork work : report.getFilesList()) {
-        Rates file = byInode.computeIfAbsent(work.getInode(), inode -> new Rates());
+        Rates file = byInode.computeIfAbsent(work.getInode(), _ -> new Rates());
         double before = file.weight();
         file.operations += work.getOperations() / seconds;
         file.readBytes += work.getReadBytes() / seconds;
@@ -92,9 +92,9 @@ final class FileRanking {
     Map<Long, Holders> holders = new HashMap<>();
     for (Grant grant : grants) {
       List<Long> losers =
-          holders.computeIfAbsent(grant.inode(), inode -> new Holders()).onGranted(grant);
+          holders.computeIfAbsent(grant.inode(), _ -> new Holders()).onGranted(grant);
       if (!losers.isEmpty() && nowNs - grant.atNs() < spanNs) {
-        Rates file = byInode.computeIfAbsent(grant.inode(), inode -> new Rates());
+        Rates file = byInode.computeIfAbsent(grant.inode(), _ -> new Rates());
         file.turns += 1e9 / spanNs;
         file.weightBySession.putIfAbsent(grant.session(), 0.0);
         losers.forEach(session -> file.weightBySession.putIfAbsent(session, 0.0));

@@ -63,7 +63,7 @@ final class FileWatch {
     synchronized (lock) {
       maybeEnd(nowNs);
       if (on && report.getSpanNs() > 0) {
-        Deque<Heard> heard = reports.computeIfAbsent(session, id -> new ArrayDeque<>());
+        Deque<Heard> heard = reports.computeIfAbsent(session, _ -> new ArrayDeque<>());
         heard.add(new Heard(bounded(report), nowNs));
         if (heard.size() > REPORTS_MAX) {
           heard.remove();

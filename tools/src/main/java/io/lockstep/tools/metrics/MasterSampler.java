@@ -60,7 +60,7 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
         ListQuotas.Builder list = ListQuotas.newBuilder().setVolume(volume.getName());
         Request request = Request.newBuilder().setListQuotas(list.setFullest(true)).build();
         all =
-            all.thenCompose(same -> OwnCalls.ask(master, request))
+            all.thenCompose(_ -> OwnCalls.ask(master, request))
                 .thenApplyAsync(
                     reply -> putQuotas(sample, volume.getName(), reply.getListQuotas()),
                     lockd::deliver);

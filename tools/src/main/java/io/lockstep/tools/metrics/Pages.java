@@ -82,8 +82,8 @@ final class Pages implements AutoCloseable {
 
   Page get(String path) {
     return switch (path) {
-      case "/metrics" -> made.computeIfAbsent(path, absent -> metricsPage());
-      case "/health" -> made.computeIfAbsent(path, absent -> healthPage());
+      case "/metrics" -> made.computeIfAbsent(path, _ -> metricsPage());
+      case "/health" -> made.computeIfAbsent(path, _ -> healthPage());
       default -> NOT_FOUND;
     };
   }

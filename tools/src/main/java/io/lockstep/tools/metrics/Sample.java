@@ -67,7 +67,7 @@ public final class Sample {
   }
 
   private Map<Labels, Double> valuesOf(Metric metric) {
-    return values.computeIfAbsent(metric, absent -> new HashMap<>());
+    return values.computeIfAbsent(metric, _ -> new HashMap<>());
   }
 
   /** All metrics, as the Prometheus registry takes them. */

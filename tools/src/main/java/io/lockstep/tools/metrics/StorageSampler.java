@@ -28,8 +28,7 @@ public record StorageSampler(StorageDaemon daemon, StorageAgents agents) impleme
 
   @Override
   public CompletableFuture<Sample> sample() {
-    return Sampler.afterAll(agents.disks())
-        .thenApplyAsync(done -> take(), agents.control()::deliver);
+    return Sampler.afterAll(agents.disks()).thenApplyAsync(_ -> take(), agents.control()::deliver);
   }
 
   private Sample take() {

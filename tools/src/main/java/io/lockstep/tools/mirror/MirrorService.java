@@ -86,7 +86,7 @@ public final class MirrorService implements AutoCloseable {
       for (VolumeService each : running) {
         each.awaitEnd(STOP_NS);
       }
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }
@@ -124,7 +124,7 @@ public final class MirrorService implements AutoCloseable {
         .entrySet()
         .removeIf(each -> !following.containsKey(each.getKey()) && tryEnd(each.getValue()));
     for (MirrorRow row : following.values()) {
-      Tries tries = volumes.computeIfAbsent(row.getVolumeId(), id -> new Tries());
+      Tries tries = volumes.computeIfAbsent(row.getVolumeId(), _ -> new Tries());
       try {
         tend(mirrors, row, tries);
       } catch (Outcome | UserError e) {
@@ -230,7 +230,7 @@ public final class MirrorService implements AutoCloseable {
     closing.countDown();
     try {
       TimeUnit.NANOSECONDS.timedJoin(thread, STOP_NS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

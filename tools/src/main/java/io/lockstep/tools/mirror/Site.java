@@ -32,7 +32,7 @@ final class Site implements AutoCloseable {
                 Identity.of(Role.CLIENT),
                 credentials,
                 () -> session.session(),
-                (address, push) -> onPush(push),
+                (_, push) -> onPush(push),
                 onBug));
     session =
         new MasterSession(

@@ -65,7 +65,7 @@ public record Source(List<String> masters, String volume, CertifiedKey key) {
               KeyFactory.getInstance("EC").generatePrivate(encoded),
               CertifiedKey.certificate(stored.getCertificate().toByteArray()),
               CertifiedKey.certificate(stored.getAuthority().toByteArray())));
-    } catch (GeneralSecurityException e) {
+    } catch (GeneralSecurityException _) {
       throw new Outcome(
           ErrorCode.BAD_REQUEST, "the key for the source is damaged: follow it with a new token");
     }

@@ -37,7 +37,7 @@ final class Endings {
    * @param last runs before the end
    */
   static StartWatch watchStart(Path data, SelfCheck check, Runnable last) throws IOException {
-    return watchStart(data, check, last, text -> false);
+    return watchStart(data, check, last, _ -> false);
   }
 
   /**

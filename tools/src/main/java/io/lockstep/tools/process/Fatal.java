@@ -33,9 +33,9 @@ public final class Fatal implements AgentThread.FailureHandler {
   /** For each step of a restart that needs a disk. */
   private static final long RESTART_MS = 30_000;
 
-  private volatile Consumer<String> lastWords = line -> {};
+  private volatile Consumer<String> lastWords = _ -> {};
 
-  private volatile Predicate<Throwable> mendable = failure -> false;
+  private volatile Predicate<Throwable> mendable = _ -> false;
   private volatile @Nullable Path readyFile;
   private volatile boolean halting;
   private final Semaphore firstFailure = new Semaphore(1);
@@ -116,7 +116,7 @@ public final class Fatal implements AgentThread.FailureHandler {
       Executor threads = task -> new Thread(task, Thread.currentThread().getName()).start();
       boolean again =
           CompletableFuture.supplyAsync(restarts, threads)
-              .exceptionally(failure -> false)
+              .exceptionally(_ -> false)
               .completeOnTimeout(false, RESTART_MS, TimeUnit.MILLISECONDS)
               .join();
       String words = (again ? "starting again: " : "stopping: ") + line;

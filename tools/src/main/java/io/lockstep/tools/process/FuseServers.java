@@ -52,7 +52,7 @@ final class FuseServers {
     try (Stream<Path> descriptors = Files.list(process.resolve("fd"))) {
       return descriptors.anyMatch(
           descriptor -> isOpenOn(process, descriptor, connection, isElsewhere));
-    } catch (IOException | UncheckedIOException e) {
+    } catch (IOException | UncheckedIOException _) {
       // The process has just ended, or belongs to another user.
       return false;
     }
@@ -64,7 +64,7 @@ final class FuseServers {
       Path about = process.resolve("fdinfo").resolve(descriptor.getFileName());
       return Files.readSymbolicLink(descriptor).equals(DEVICE)
           && isOf(connection, Files.readAllLines(about), isElsewhere);
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The descriptor has just been closed.
       return false;
     }

@@ -28,7 +28,7 @@ final class JournalCopy {
       return stream != null
           && stream.equals(
               Files.getAttribute(file, "unix:dev") + ":" + Files.getAttribute(file, "unix:ino"));
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

@@ -138,7 +138,7 @@ public final class Lifetime {
     Thread closer = DaemonThreads.start("close", this::closeAll);
     try {
       closer.join(TimeUnit.SECONDS.toMillis(CLOSE_TIMEOUT_S));
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     boolean clean = !closer.isAlive();

@@ -15,6 +15,6 @@ interface MetricsPort {
    * @param address null = no port
    */
   static MetricsPort open(HostPort address, Lifetime lifetime) {
-    return address == null ? process -> {} : lifetime.closes(MetricsServer.start(address))::watch;
+    return address == null ? _ -> {} : lifetime.closes(MetricsServer.start(address))::watch;
   }
 }

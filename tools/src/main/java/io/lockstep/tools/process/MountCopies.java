@@ -72,7 +72,7 @@ public final class MountCopies {
     }
     try {
       return Files.readSymbolicLink(PROCESSES.resolve(process + "/ns/mnt")).toString();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // A process of another user hides its namespace, but not its mounts.
       return process;
     }
@@ -81,7 +81,7 @@ public final class MountCopies {
   private static List<MountTable.Row> rows(String process) {
     try {
       return MountTable.read(PROCESSES.resolve(process + "/mountinfo")).rows();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The process has ended.
       return List.of();
     }

@@ -52,7 +52,7 @@ final class MountMasters {
       return Files.readAllLines(file).stream()
           .filter(line -> HostPort.parseMaster(line) != null)
           .toList();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return List.of();
     }
   }

@@ -178,7 +178,7 @@ public final class MountPoint {
       if (unmount.exitValue() != 0) {
         List<String> users = how == How.PLAIN ? MountUsers.of(directory) : List.of();
         throw users.isEmpty()
-            ? UserError.failed("%s", said.lines().reduce((a, b) -> b).orElse("umount failed"))
+            ? UserError.failed("%s", said.lines().reduce((_, b) -> b).orElse("umount failed"))
             : UserError.failed(
                 "%s is in use by %s; with --lazy it ends with its last user",
                 directory, String.join(", ", users));
@@ -218,7 +218,7 @@ public final class MountPoint {
   private static boolean isListed(MountTable.Row row) {
     try {
       return MountTable.read().rows().contains(row);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

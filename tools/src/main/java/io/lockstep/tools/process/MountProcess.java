@@ -159,7 +159,7 @@ public final class MountProcess {
                     Identity.of(Role.CLIENT),
                     secret,
                     this::session,
-                    (address, push) -> onPush(push),
+                    (_, push) -> onPush(push),
                     Fatal.INSTANCE,
                     ClientLimits.DEFAULT.withThreads(eventLoops(secret)))));
     Agent agent = transport.newAgent(SystemClock.INSTANCE, INBOX_MAX);
@@ -426,7 +426,7 @@ public final class MountProcess {
             }
             client.awaitSent();
             lifetime.end(0);
-          } catch (InterruptedException e) {
+          } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
           }
         });

@@ -75,7 +75,7 @@ public record MountServer(Path state, ReadyFile ready) {
   private static Stream<MountServer> recordedIn(Path state, MountTable.Row row) {
     try {
       return MountRecord.naming(state, row).stream().map(ready -> new MountServer(state, ready));
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The caller may not read that home.
       return Stream.empty();
     }
@@ -93,7 +93,7 @@ public record MountServer(Path state, ReadyFile ready) {
           .filter(entry -> entry.startsWith(start))
           .map(entry -> entry.substring(start.length()))
           .findFirst();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The process has just ended, or is hidden.
       return Optional.empty();
     }

@@ -44,7 +44,7 @@ public final class MountUsers {
       Stream<Path> links =
           Stream.concat(Stream.of("cwd", "root", "exe").map(process::resolve), descriptors);
       return links.anyMatch(link -> leadsTo(link, directory)) || maps(process, directory);
-    } catch (IOException | UncheckedIOException e) {
+    } catch (IOException | UncheckedIOException _) {
       // The process has just ended, or belongs to another user.
       return false;
     }
@@ -53,7 +53,7 @@ public final class MountUsers {
   private static boolean leadsTo(Path link, Path directory) {
     try {
       return Files.readSymbolicLink(link).startsWith(directory);
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The descriptor has just been closed.
       return false;
     }
@@ -67,7 +67,7 @@ public final class MountUsers {
   private static String name(Path process) {
     try {
       return Files.readString(process.resolve("comm")).trim();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "process";
     }
   }

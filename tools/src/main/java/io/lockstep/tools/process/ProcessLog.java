@@ -106,7 +106,7 @@ final class ProcessLog {
     try (FileChannel log = FileChannel.open(file)) {
       log.read(ByteBuffer.allocate(1), Math.max(0, log.size() - 1));
       return false;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return true;
     }
   }

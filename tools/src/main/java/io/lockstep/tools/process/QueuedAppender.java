@@ -34,7 +34,7 @@ final class QueuedAppender extends UnsynchronizedAppenderBase<ILoggingEvent> {
           TimeUnit.SECONDS,
           new ArrayBlockingQueue<>(LINES_MAX),
           new DefaultThreadFactory("log", true),
-          (line, pool) -> dropped.incrementAndGet());
+          (_, _) -> dropped.incrementAndGet());
 
   QueuedAppender(Appender<ILoggingEvent> target) {
     this.target = target;

@@ -40,7 +40,7 @@ final class RequestTimeouts {
     // Files.readString would ask for one byte first, and a number in /proc/sys ends after one read.
     try (Stream<String> lines = Files.lines(setting)) {
       return lines.findFirst().map(Long::parseLong).orElse(0L);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return 0;
     }
   }

@@ -79,7 +79,7 @@ final class SigningKeyCopy {
   private boolean hasKey() {
     try {
       return isTrusted(file.read());
-    } catch (UserError | Outcome e) {
+    } catch (UserError | Outcome _) {
       return false;
     }
   }

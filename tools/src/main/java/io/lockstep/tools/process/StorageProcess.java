@@ -204,7 +204,7 @@ public final class StorageProcess {
     try {
       String line = Files.readString(nameFile(data));
       return line.matches("[A-Za-z0-9._-]+\n") ? line.trim() : "";
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "";
     }
   }

@@ -85,7 +85,7 @@ public record UnknownOptions(List<String> names) {
   private UserError refusal(String remedy) {
     Map<String, List<String>> byAdvice = new LinkedHashMap<>();
     for (String name : names) {
-      byAdvice.computeIfAbsent(advice(name), any -> new ArrayList<>()).add('"' + name + '"');
+      byAdvice.computeIfAbsent(advice(name), _ -> new ArrayList<>()).add('"' + name + '"');
     }
     return UserError.misuse(
         "unknown mount option%s %s; %s",

@@ -14,7 +14,7 @@ final class UnsafeAccess {
       Field instance = unsafe.getDeclaredField("theUnsafe");
       instance.setAccessible(true);
       unsafe.getMethod("arrayBaseOffset", Class.class).invoke(instance.get(null), byte[].class);
-    } catch (ReflectiveOperationException e) {
+    } catch (ReflectiveOperationException _) {
       throw UserError.failed(
           "a master needs sun.misc.Unsafe, which this Java lacks or denies: use a Java with"
               + " the module jdk.unsupported, and without --sun-misc-unsafe-memory-access=deny");

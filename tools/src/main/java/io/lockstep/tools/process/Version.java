@@ -21,7 +21,7 @@ public final class Version {
   private static String stamp(@Nullable String product) {
     try {
       return product == null ? "dev" : Files.readString(Path.of(product, "lib", "stamp")).strip();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "dev";
     }
   }

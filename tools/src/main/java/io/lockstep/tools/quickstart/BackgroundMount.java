@@ -91,7 +91,7 @@ public final class BackgroundMount {
           .environment()
           .computeIfPresent(
               variable,
-              (name, path) -> path.isEmpty() ? path : Path.of(path).toAbsolutePath().toString());
+              (_, path) -> path.isEmpty() ? path : Path.of(path).toAbsolutePath().toString());
     }
   }
 
@@ -152,7 +152,7 @@ public final class BackgroundMount {
 
   private static String lastLine(Path errors) throws IOException {
     String last =
-        Files.readString(errors).lines().reduce((a, b) -> b).orElse("the mount said nothing");
+        Files.readString(errors).lines().reduce((_, b) -> b).orElse("the mount said nothing");
     return last.startsWith("lockstep: ") ? last.substring("lockstep: ".length()) : last;
   }
 }

@@ -178,7 +178,7 @@ public final class LocalProcesses {
   private boolean isMasterLost() {
     try {
       return DirectoryOwners.of(directory).isMasterLost();
-    } catch (IOException | Outcome e) {
+    } catch (IOException | Outcome _) {
       // The start that is suggested says what is wrong.
       return false;
     }

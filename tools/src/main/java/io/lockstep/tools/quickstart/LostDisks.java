@@ -57,7 +57,7 @@ final class LostDisks {
         lost.lost().getDaemon(),
         Retirement.newBuilder().setSuccessor(lost.back().getDaemon()).build());
     try {
-      Rebuild.await(connection, lost.lost().getDaemon(), moves -> {});
+      Rebuild.await(connection, lost.lost().getDaemon(), _ -> {});
       progress.accept(name + " has all replicas again");
     } catch (UserError e) {
       // The cluster works all the same, and the master goes on.

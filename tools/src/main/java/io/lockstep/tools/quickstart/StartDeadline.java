@@ -40,7 +40,7 @@ final class StartDeadline {
           .mapToLong(StartDeadline::queuedNs)
           .max()
           .orElse(0);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return 0; // The process has ended.
     }
   }
@@ -48,7 +48,7 @@ final class StartDeadline {
   private static long queuedNs(Path thread) {
     try {
       return Long.parseLong(Files.readString(thread.resolve("schedstat")).split(" ", -1)[1]);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return 0; // The thread has ended, or this kernel does not count.
     }
   }

@@ -60,7 +60,7 @@ public final class MountRecord {
     try {
       // Unlike a rename, a link replaces nothing.
       Files.createLink(usual, fresh);
-    } catch (FileSystemException taken) {
+    } catch (FileSystemException _) {
       return Files.move(
           fresh, fresh.resolveSibling(name + ".ready"), StandardCopyOption.ATOMIC_MOVE);
     }
@@ -98,7 +98,7 @@ public final class MountRecord {
     try {
       // InetAddress would give it only if it resolves, which it often does not in a container.
       return Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "localhost";
     }
   }

@@ -58,7 +58,7 @@ public final class PortFile {
     try {
       int port = Integer.parseInt(DurableFiles.textOrEmpty(file).trim());
       return port >= 1 && port <= 65_535 ? port : 0;
-    } catch (NumberFormatException e) {
+    } catch (NumberFormatException _) {
       return 0;
     }
   }
@@ -99,7 +99,7 @@ public final class PortFile {
       probe.setReuseAddress(true);
       leaveConnection(probe);
       return true;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -110,7 +110,7 @@ public final class PortFile {
       listener.setSoTimeout(CONNECT_MS);
       // The side that closes first gets TIME_WAIT.
       listener.accept().close();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // A firewall is in the way. The port is free all the same, only not reserved.
     }
   }
@@ -120,7 +120,7 @@ public final class PortFile {
       probe.setReuseAddress(true);
       probe.bind(new InetSocketAddress(ListenAddress.forOthers(host), port));
       return true;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

@@ -61,9 +61,9 @@ public record ProcessIdentity(long pid, long startTicks, String boot) {
       return Optional.of(
           new ProcessIdentity(
               pid, Long.parseLong(fields[START_TICKS_INDEX]), Files.readString(BOOT_ID).trim()));
-    } catch (NoSuchFileException e) {
+    } catch (NoSuchFileException _) {
       return Optional.empty();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The process ended between open and read (ESRCH).
       return Optional.empty();
     }
@@ -81,7 +81,7 @@ public record ProcessIdentity(long pid, long startTicks, String boot) {
       String stat = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
       char state = stat.charAt(stat.lastIndexOf(')') + 2);
       return isAlive() && (state == 'T' || state == 't');
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

@@ -171,7 +171,7 @@ public record ReadyFile(
               json.number("/connection"),
               json.number("/pidNamespace"));
       return ready.process() == null ? Optional.empty() : Optional.of(ready);
-    } catch (JacksonException | NumberFormatException e) {
+    } catch (JacksonException | NumberFormatException _) {
       return Optional.empty();
     }
   }

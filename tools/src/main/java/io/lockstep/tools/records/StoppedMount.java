@@ -83,7 +83,7 @@ public record StoppedMount(
                 "true".equals(json.string("/restored")),
                 "true".equals(json.string("/onMount"))));
       }
-    } catch (JacksonException | NumberFormatException e) {
+    } catch (JacksonException | NumberFormatException _) {
       // The message below fits this, too.
     }
     throw new IOException(

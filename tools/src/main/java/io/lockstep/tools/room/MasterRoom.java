@@ -106,7 +106,7 @@ public final class MasterRoom implements AutoCloseable {
     Ballast own = ballast;
     try {
       return own != null && explains(failure, own.writableBytes(), isShort);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -182,7 +182,7 @@ public final class MasterRoom implements AutoCloseable {
             while (!closed.await(pauseMs, TimeUnit.MILLISECONDS)) {
               pauseMs = runOnce(name, job);
             }
-          } catch (InterruptedException e) {
+          } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
           }
         });

@@ -90,7 +90,7 @@ final class FsyncedFile {
       try {
         channel.write(buffer, (long) block * BLOCK);
         channel.force(false);
-      } catch (IOException e) {
+      } catch (IOException _) {
         reopen();
         return false;
       }
@@ -109,7 +109,7 @@ final class FsyncedFile {
       FileChannel next = SharedDescriptor.open(path);
       channel.close();
       channel = next;
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The next write fails, too, and tries again.
     }
   }

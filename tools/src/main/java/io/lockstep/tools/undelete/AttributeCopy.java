@@ -64,7 +64,7 @@ final class AttributeCopy {
       return true;
     }
     losses.merge(
-        what, new Loss(1, from.path()), (old, one) -> new Loss(old.files() + 1, old.first()));
+        what, new Loss(1, from.path()), (old, _) -> new Loss(old.files() + 1, old.first()));
     return false;
   }
 

@@ -41,7 +41,7 @@ record MountedSnapshots(RawPath root) {
       Optional<MountTable.Row> top =
           mounts.rows().stream()
               .filter(row -> row.directory().equals(directory))
-              .reduce((a, b) -> b);
+              .reduce((_, b) -> b);
       if (top.isPresent()) {
         if (top.get().isLockstep()) {
           return new MountedSnapshots(above);

@@ -88,7 +88,7 @@ public final class Authority {
           KeyFactory.getInstance("EC")
               .generatePrivate(new PKCS8EncodedKeySpec(record.getKey().toByteArray()));
       return new Authority(CertifiedKey.certificate(record.getCertificate().toByteArray()), key);
-    } catch (GeneralSecurityException e) {
+    } catch (GeneralSecurityException _) {
       throw new Outcome(ErrorCode.CORRUPT, "the key of the authority is damaged");
     }
   }
@@ -99,7 +99,7 @@ public final class Authority {
       certificate.verify(certificate.getPublicKey());
       sign(KeyRequest.create().encoded(), "probe", Grant.ALL, Validity.of(certificate))
           .verify(certificate.getPublicKey());
-    } catch (GeneralSecurityException | IllegalStateException e) {
+    } catch (GeneralSecurityException | IllegalStateException _) {
       throw new Outcome(ErrorCode.CORRUPT, "the key of the authority does not fit its certificate");
     }
   }
@@ -193,7 +193,7 @@ public final class Authority {
         | GeneralSecurityException
         | OperatorCreationException
         | PKCSException
-        | RuntimeException e) {
+        | RuntimeException _) {
       // The parser throws any of these when a peer sends garbage.
     }
     throw new Outcome(ErrorCode.BAD_REQUEST, "malformed request for a certificate");

@@ -62,7 +62,7 @@ public record Holder(String name, List<Grant> grants, int generation) {
       throws Outcome {
     try {
       certificate.verify(authority.getPublicKey());
-    } catch (GeneralSecurityException e) {
+    } catch (GeneralSecurityException _) {
       throw refused("is not from the authority of this cluster");
     }
     Holder holder = of(certificate);
@@ -135,7 +135,7 @@ public record Holder(String name, List<Grant> grants, int generation) {
           return part.getValue().toString();
         }
       }
-    } catch (InvalidNameException e) {
+    } catch (InvalidNameException _) {
       // As if it had no name.
     }
     throw refused("names nobody");
@@ -151,7 +151,7 @@ public record Holder(String name, List<Grant> grants, int generation) {
         }
       }
       return grants;
-    } catch (CertificateParsingException e) {
+    } catch (CertificateParsingException _) {
       throw refused("has malformed grants");
     }
   }

@@ -77,7 +77,7 @@ public final class KeyRequest {
       all.get(request);
       return new KeyRequest(
           KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(key)), request);
-    } catch (GeneralSecurityException | RuntimeException e) {
+    } catch (GeneralSecurityException | RuntimeException _) {
       throw new Outcome(ErrorCode.CORRUPT, "the stored key is damaged");
     }
   }

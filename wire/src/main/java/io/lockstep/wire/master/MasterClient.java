@@ -419,10 +419,10 @@ public final class MasterClient implements Peer, AutoCloseable {
     try {
       answer.get(timeoutNs, TimeUnit.NANOSECONDS);
       return true;
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return false;
-    } catch (ExecutionException | TimeoutException e) {
+    } catch (ExecutionException | TimeoutException _) {
       return false;
     }
   }

@@ -37,7 +37,7 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
   private static final int CAUTIOUS_BYTES = 4 << 10;
 
   private final TransportCounters counters;
-  private Gate gate = bytes -> true;
+  private Gate gate = _ -> true;
 
   /** Bytes that were read before the socket could be stopped. Not empty only while blocked. */
   private final ArrayDeque<ByteBuf> unread = new ArrayDeque<>(0);

@@ -137,7 +137,7 @@ final class FrameFormat {
     byte[] longer = Arrays.copyOf(message, message.length + added);
     try {
       CodedOutputStream.newInstance(longer, message.length, added).writeUInt64(field, number);
-    } catch (IOException e) {
+    } catch (IOException _) {
       throw Check.unreachable("a field of %d bytes does not fit", added);
     }
     return longer;

@@ -93,14 +93,14 @@ final class FrameWriter {
       return out.write(around);
     }
     out.write(Unpooled.wrappedBuffer(bytes));
-    return out.write(around).addListener(done -> payload.release());
+    return out.write(around).addListener(_ -> payload.release());
   }
 
   /** Null if the process has no direct memory left: only this connection fails then. */
   private static ByteBuf allocate(int sizeBytes) {
     try {
       return Buffers.ALLOCATOR.directBuffer(sizeBytes, sizeBytes);
-    } catch (OutOfMemoryError e) {
+    } catch (OutOfMemoryError _) {
       return null;
     }
   }

@@ -18,7 +18,7 @@ public final class ListenAddress {
 
   /** The first loopback address, else the first of all. */
   public static InetAddress onlyHere(String host) throws UnknownHostException {
-    return choose(List.of(InetAddress.getAllByName(host)), address -> false);
+    return choose(List.of(InetAddress.getAllByName(host)), _ -> false);
   }
 
   static InetAddress choose(List<InetAddress> all, Predicate<InetAddress> isOwn) {
@@ -33,7 +33,7 @@ public final class ListenAddress {
   private static boolean isOwn(InetAddress address) {
     try {
       return NetworkInterface.getByInetAddress(address) != null;
-    } catch (SocketException e) {
+    } catch (SocketException _) {
       return false;
     }
   }

@@ -46,7 +46,7 @@ final class LoopAgent implements Agent {
         run(task);
       });
       return true;
-    } catch (RejectedExecutionException ended) {
+    } catch (RejectedExecutionException _) {
       return false;
     }
   }
@@ -56,7 +56,7 @@ final class LoopAgent implements Agent {
     try {
       Future<?> timer = loop.schedule(() -> run(task), delayNs, TimeUnit.NANOSECONDS);
       return () -> timer.cancel(false);
-    } catch (RejectedExecutionException ended) {
+    } catch (RejectedExecutionException _) {
       return () -> {};
     }
   }

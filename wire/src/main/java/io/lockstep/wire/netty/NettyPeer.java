@@ -130,7 +130,7 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
       nextOpenNs = nowNs + OPEN_PAUSE_NS;
       try {
         loop.execute(this::maybeConnect);
-      } catch (RejectedExecutionException e) {
+      } catch (RejectedExecutionException _) {
         // The connections of this process are closed.
       }
     }
@@ -156,7 +156,7 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
     }
     try {
       loop.execute(() -> start(call));
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       unreserve(call);
       refuse(call, ErrorCode.DISCONNECTED, "the connections of this process are closed");
     }

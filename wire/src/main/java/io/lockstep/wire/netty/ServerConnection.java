@@ -331,7 +331,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   private void onGranted() {
     try {
       ctx.executor().execute(inflow::onGranted);
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       // The server is closed.
     }
   }
@@ -473,7 +473,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     }
     try {
       ctx.executor().execute(() -> onAnswer(call, reply, payload, claim));
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       payload.release(); // The server is closed.
     }
   }
@@ -592,7 +592,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     try {
       ctx.executor().execute(() -> onPush(push));
       return true;
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       return false; // The server is closed.
     }
   }
@@ -605,7 +605,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     context
         .writer
         .write(ctx, FrameType.PUSH, push, Payload.EMPTY)
-        .addListener(done -> pushesUnderWay.decrementAndGet());
+        .addListener(_ -> pushesUnderWay.decrementAndGet());
     ctx.flush();
   }
 }

@@ -111,7 +111,7 @@ final class ServerContext {
     String volumes =
         holder.grants().stream().map(Grant::volume).distinct().collect(Collectors.joining("/"));
     return holder.generation() > 0
-            || firstVolumes.computeIfAbsent(holder.name(), name -> volumes).equals(volumes)
+            || firstVolumes.computeIfAbsent(holder.name(), _ -> volumes).equals(volumes)
         ? ""
         : "/" + volumes;
   }
@@ -121,6 +121,6 @@ final class ServerContext {
    * by naming it.
    */
   SessionConnectionTable lines(Holder holder) {
-    return lines.computeIfAbsent(holder.name(), name -> new SessionConnectionTable());
+    return lines.computeIfAbsent(holder.name(), _ -> new SessionConnectionTable());
   }
 }

@@ -93,7 +93,7 @@ final class SharedLoad {
   private Part join(String key) {
     return parts.compute(
         key,
-        (same, present) -> {
+        (_, present) -> {
           Part part = present == null ? new Part() : present;
           part.connections.incrementAndGet();
           return part;
@@ -101,7 +101,6 @@ final class SharedLoad {
   }
 
   private void leave(String key) {
-    parts.computeIfPresent(
-        key, (same, part) -> part.connections.decrementAndGet() == 0 ? null : part);
+    parts.computeIfPresent(key, (_, part) -> part.connections.decrementAndGet() == 0 ? null : part);
   }
 }

@@ -65,7 +65,7 @@ final class Sockets {
     if (config instanceof EpollSocketChannelConfig) {
       try {
         config.setOption(BUFFER_LOCKS, frozen ? RECEIVE_BUFFER_LOCK : 0);
-      } catch (ChannelException e) {
+      } catch (ChannelException _) {
         // The kernel is older, or the connection is closed.
       }
     }

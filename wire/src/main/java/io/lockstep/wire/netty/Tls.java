@@ -132,7 +132,7 @@ final class Tls {
     X509Certificate shown;
     try {
       shown = (X509Certificate) tls.engine().getSession().getPeerCertificates()[0];
-    } catch (SSLPeerUnverifiedException e) {
+    } catch (SSLPeerUnverifiedException _) {
       return Holder.GUEST;
     }
     try {
@@ -150,7 +150,7 @@ final class Tls {
           ? null
           : Validity.of((X509Certificate) tls.engine().getSession().getPeerCertificates()[0])
               .until();
-    } catch (SSLPeerUnverifiedException e) {
+    } catch (SSLPeerUnverifiedException _) {
       return null;
     }
   }

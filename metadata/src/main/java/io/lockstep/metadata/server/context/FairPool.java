@@ -44,7 +44,7 @@ public final class FairPool {
         throw new RejectedExecutionException(waitingMax + " tasks are waiting");
       }
       waiting++;
-      turns.computeIfAbsent(session, first -> new ArrayDeque<>()).add(task);
+      turns.computeIfAbsent(session, _ -> new ArrayDeque<>()).add(task);
     }
     threads.execute(() -> next().run());
   }

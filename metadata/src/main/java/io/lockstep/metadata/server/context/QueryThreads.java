@@ -30,7 +30,7 @@ public record QueryThreads(MasterAgents.Pool pool, BiConsumer<String, Throwable>
               onFailure.accept("a query", e);
             }
           });
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       failed.accept(ErrorCode.BUSY);
     }
   }

@@ -36,7 +36,7 @@ public final class InodeIndexer {
     if (Boolean.FALSE.equals(context.read(VolumeInodes::isComplete))) {
       context.log(
           LogOperation.newBuilder().setIndexInodes(IndexInodes.newBuilder().setRowsMax(rowsMax)),
-          reply -> context.after(PAUSE_NS, () -> step(Math.min(ROWS_MAX, 2 * rowsMax))));
+          _ -> context.after(PAUSE_NS, () -> step(Math.min(ROWS_MAX, 2 * rowsMax))));
     }
   }
 }

@@ -71,7 +71,7 @@ final class LeasedListings {
     lockd.releaseClosed(
         written,
         Set.of(LeaseMode.EXCLUSIVE),
-        () -> threads.execute(request.getSession(), again, code -> then.accept(reply)));
+        () -> threads.execute(request.getSession(), again, _ -> then.accept(reply)));
   }
 
   private Reply readAll(Request request) {

@@ -240,7 +240,7 @@ public final class Mutations {
         Id id = new Id(operation.getSession(), operation.getSequence());
         if (answering.containsKey(id)
             && PendingNames.hasChanged(operation.getMutation(), replies.get(i))) {
-          executed.computeIfAbsent(id, same -> pending.begin(operation.getMutation()));
+          executed.computeIfAbsent(id, _ -> pending.begin(operation.getMutation()));
         }
       }
     }
@@ -272,7 +272,7 @@ public final class Mutations {
     for (int i = 0; i < replies.size(); i++) {
       Request mutation = entry.getOperations(i).getMutation();
       for (long moved : moved(mutation, replies.get(i))) {
-        moves.computeIfAbsent(moved, inode -> new HashSet<>()).addAll(placesOf(mutation));
+        moves.computeIfAbsent(moved, _ -> new HashSet<>()).addAll(placesOf(mutation));
       }
     }
     moves.remove(0L);

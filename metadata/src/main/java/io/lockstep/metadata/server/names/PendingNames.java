@@ -58,8 +58,7 @@ final class PendingNames {
     synchronized (lock) {
       named(mutation)
           .forEach(name -> Collections.addAll(change.names, name, Name.listing(name.directory)));
-      change.names.forEach(
-          name -> changes.computeIfAbsent(name, same -> new HashSet<>()).add(change));
+      change.names.forEach(name -> changes.computeIfAbsent(name, _ -> new HashSet<>()).add(change));
     }
     return change;
   }
@@ -68,7 +67,7 @@ final class PendingNames {
     synchronized (lock) {
       for (Name name : change.names) {
         changes.computeIfPresent(
-            name, (same, all) -> all.remove(change) && all.isEmpty() ? null : all);
+            name, (_, all) -> all.remove(change) && all.isEmpty() ? null : all);
       }
     }
     change.waiting.forEach(Runnable::run);

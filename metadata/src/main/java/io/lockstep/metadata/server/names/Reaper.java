@@ -132,7 +132,7 @@ public final class Reaper {
       ports.log(
           LogOperation.newBuilder()
               .setCollectInodes(CollectInodes.newBuilder().setCutFile(cutCursor)),
-          reply -> ports.after(PAUSE_NS, this::dropCutSegments));
+          _ -> ports.after(PAUSE_NS, this::dropCutSegments));
     }
   }
 
@@ -249,7 +249,7 @@ public final class Reaper {
     }
     ports.log(
         LogOperation.newBuilder().setCollectInodes(collect),
-        reply -> {
+        _ -> {
           collect.getItemsList().forEach(item -> openTable.absolve(item.getInode()));
           collecting = false;
           tick();
@@ -300,7 +300,7 @@ public final class Reaper {
             .build();
     ports.askAll(
         config.writers(),
-        member -> request,
+        _ -> request,
         ports.times().memberCallNs(),
         replies -> onDeleted(config, inodes, ofSet, replies));
   }
@@ -339,7 +339,7 @@ public final class Reaper {
             .build();
     ports.askAll(
         config.members(),
-        member -> forget,
+        _ -> forget,
         ports.times().memberCallNs(),
         forgotten -> {
           if (confirmed.stream()

@@ -62,7 +62,7 @@ public final class RoomGate {
     List<Delegation> held = recalling ? null : context.read(RoomGate::allDelegations);
     if (held != null && !held.isEmpty()) {
       recalling = true;
-      delegations.recall(held, context.times().operationNs(), code -> recalling = false);
+      delegations.recall(held, context.times().operationNs(), _ -> recalling = false);
     }
   }
 

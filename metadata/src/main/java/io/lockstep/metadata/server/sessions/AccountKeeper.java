@@ -85,7 +85,7 @@ public final class AccountKeeper {
     }
     Watch before = watches.get(volume);
     Watch after = context.read(state -> pass(new Accounts(state, volume), before));
-    watches.compute(volume, (same, old) -> after);
+    watches.compute(volume, (_, _) -> after);
   }
 
   /** Null if the volume has no limits. */

@@ -100,7 +100,7 @@ public final class EstateExpiry {
 
   private void end(long estate) {
     logging.add(estate);
-    context.log(endOfTenure(estate), reply -> logging.remove(estate));
+    context.log(endOfTenure(estate), _ -> logging.remove(estate));
   }
 
   private boolean needsRoom(long volume) {

@@ -136,7 +136,7 @@ public final class OpenTable {
   public void add(Party party) {
     programs.add(party, 0);
     synchronized (lock) {
-      sessions.computeIfAbsent(party.session(), key -> new Session(party)).complete = true;
+      sessions.computeIfAbsent(party.session(), _ -> new Session(party)).complete = true;
     }
   }
 
@@ -370,7 +370,7 @@ public final class OpenTable {
 
   public void endLink(long inode) {
     synchronized (lock) {
-      linking.computeIfPresent(inode, (key, count) -> count == 1 ? null : count - 1);
+      linking.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1);
     }
   }
 
@@ -468,7 +468,7 @@ public final class OpenTable {
 
   @GuardedBy("lock")
   private void leave(Session session, long inode) {
-    openings.computeIfPresent(inode, (key, count) -> count == 1 ? null : count - 1);
+    openings.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1);
     opened--;
     shares.giveBack(session.party, 1);
   }

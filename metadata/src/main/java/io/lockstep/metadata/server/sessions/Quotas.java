@@ -36,7 +36,7 @@ public final class Quotas {
   private final BiConsumer<Long, QuotaRoom.Builder> accountRooms;
 
   Quotas(MasterContext ports, Sessions sessions) {
-    this(ports, sessions, (volume, room) -> {});
+    this(ports, sessions, (_, _) -> {});
   }
 
   Quotas(MasterContext ports, Sessions sessions, BiConsumer<Long, QuotaRoom.Builder> accountRooms) {
@@ -108,7 +108,7 @@ public final class Quotas {
   /** Applies the quota to an answer to statfs(2). */
   public Reply limit(long volume, Reply disks) {
     return of(volume)
-        .filter(quota -> disks.hasStatFilesystem())
+        .filter(_ -> disks.hasStatFilesystem())
         .map(quota ->
             disks.toBuilder().setStatFilesystem(quota.limit(disks.getStatFilesystem())).build())
         .orElse(disks);

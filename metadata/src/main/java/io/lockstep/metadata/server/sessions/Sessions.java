@@ -46,7 +46,7 @@ public final class Sessions {
 
     boolean dismissed;
     boolean ending;
-    PeerIdentity.Pusher pusher = push -> false;
+    PeerIdentity.Pusher pusher = _ -> false;
 
     /** The host part of the address that it renews from; empty = not renewed yet. */
     String machine = "";
@@ -101,7 +101,7 @@ public final class Sessions {
    */
   public void add(SessionRecord record, long set, long nowNs) {
     synchronized (lock) {
-      sessions.computeIfAbsent(record.getSession(), id -> new Session(record, set, nowNs))
+      sessions.computeIfAbsent(record.getSession(), _ -> new Session(record, set, nowNs))
               .renewedNs =
           nowNs;
     }
@@ -332,7 +332,7 @@ public final class Sessions {
     PeerIdentity.Pusher pusher;
     synchronized (lock) {
       Session session = sessions.get(id);
-      pusher = session == null ? lost -> false : session.pusher;
+      pusher = session == null ? _ -> false : session.pusher;
     }
     pusher.push(push);
   }
@@ -343,7 +343,7 @@ public final class Sessions {
   }
 
   public void pushToAll(Push push) {
-    push(session -> true, push);
+    push(_ -> true, push);
   }
 
   private void push(Predicate<Session> chosen, Push push) {

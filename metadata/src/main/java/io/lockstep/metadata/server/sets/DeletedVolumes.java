@@ -62,7 +62,7 @@ public final class DeletedVolumes {
 
   // As of the last tick.
   private Set<Long> yieldingSets = Set.of();
-  private Daemons.FreedRoom yieldingRoom = daemon -> Room.NONE;
+  private Daemons.FreedRoom yieldingRoom = _ -> Room.NONE;
   private Set<Long> endedSets = Set.of();
 
   /** The volumes whose end is on its way into the log. */
@@ -308,7 +308,7 @@ public final class DeletedVolumes {
                     EventTable.notice("volume-ended", volume.getName(), text),
                     deletion,
                     ports.wallTimeNs()),
-                logged -> {});
+                _ -> {});
           }
         });
   }

@@ -45,7 +45,7 @@ public final class ForeignDaemons {
     if (daemons.size() == DAEMONS_MAX && !daemons.containsKey(daemon)) {
       return;
     }
-    Refused refused = daemons.computeIfAbsent(daemon, id -> new Refused());
+    Refused refused = daemons.computeIfAbsent(daemon, _ -> new Refused());
     refused.cluster = foreign;
     refused.refusedNs = nowNs;
     refused.refusals++;

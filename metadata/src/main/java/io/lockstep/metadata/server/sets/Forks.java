@@ -73,7 +73,7 @@ public final class Forks {
           .forEach(taken -> learn(taken.getFoundHistory()));
     }
     LogPosition history = historyOf(set, told);
-    histories.computeIfAbsent(set, key -> new TreeMap<>()).put(daemon, history);
+    histories.computeIfAbsent(set, _ -> new TreeMap<>()).put(daemon, history);
     learn(history);
   }
 

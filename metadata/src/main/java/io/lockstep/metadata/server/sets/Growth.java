@@ -170,8 +170,7 @@ public final class Growth {
             keeping.rules().targetObjects());
     if (coming.keySet().containsAll(choice.wanted(spread(volume, pool)))) {
       awaitingSetNs.remove(volume.getVolume());
-    } else if (ports.nowNs()
-            - awaitingSetNs.computeIfAbsent(volume.getVolume(), id -> ports.nowNs())
+    } else if (ports.nowNs() - awaitingSetNs.computeIfAbsent(volume.getVolume(), _ -> ports.nowNs())
         < NEW_SET_NS) {
       return OptionalLong.empty();
     }
@@ -266,7 +265,7 @@ public final class Growth {
     }
     long nowNs = ports.nowNs();
     long sinceNs =
-        config.isWritable() ? nowNs : unwritableNs.computeIfAbsent(config.set(), set -> nowNs);
+        config.isWritable() ? nowNs : unwritableNs.computeIfAbsent(config.set(), _ -> nowNs);
     return new SetChoice.Filled(
         config,
         bytes + promised.open(config.set(), bytes),

@@ -29,6 +29,6 @@ record HalfHealedFiles(MasterContext context, Namespace namespace) {
         "a file of volume %s was half healed, and may mix old bytes, new bytes and zeros: find MOUNTPOINT -inum %d"
             .formatted(volume.getName(), file);
     LOG.warn("{}", text);
-    context.warn("file-half-healed", volume.getName(), text, file, reply -> {});
+    context.warn("file-half-healed", volume.getName(), text, file, _ -> {});
   }
 }

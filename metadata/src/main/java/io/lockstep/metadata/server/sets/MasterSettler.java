@@ -98,7 +98,7 @@ public final class MasterSettler {
     for (ReplicaRow replica : replicas) {
       for (long inode : replica.getMissingInodesList()) {
         if (!replica.getHealing() && fetchedNs.putIfAbsent(inode, nowNs) == null) {
-          lockd.holdBack(replica.getSet(), List.of(inode), false, code -> {});
+          lockd.holdBack(replica.getSet(), List.of(inode), false, _ -> {});
         }
       }
     }
@@ -203,7 +203,7 @@ public final class MasterSettler {
         } else if (result.failed() == null) {
           retry(code, pauseNs);
         } else {
-          blame(config, result.failed(), code, reply -> retry(code, pauseNs));
+          blame(config, result.failed(), code, _ -> retry(code, pauseNs));
         }
       }
     }
@@ -314,7 +314,7 @@ public final class MasterSettler {
     public void onRefreshed() {
       Set<Long> covering = ports.read(state -> namespace.covering(state, inode));
       if (covering != null) {
-        lockd.recallNames(0, covering, ports.times().operationNs(), code -> {});
+        lockd.recallNames(0, covering, ports.times().operationNs(), _ -> {});
       }
     }
 
@@ -439,7 +439,7 @@ public final class MasterSettler {
       if (silent == null) {
         list(set);
       } else {
-        blame(config, silent, ErrorCode.TIMED_OUT, reply -> ports.enter(() -> list(set)));
+        blame(config, silent, ErrorCode.TIMED_OUT, _ -> ports.enter(() -> list(set)));
       }
     }
 
@@ -471,7 +471,7 @@ public final class MasterSettler {
         // that member starts again.
         end(set, false);
       } else {
-        blame(config, failed, listed.code(), reply -> ports.after(RETRY_NS, () -> list(set)));
+        blame(config, failed, listed.code(), _ -> ports.after(RETRY_NS, () -> list(set)));
       }
     }
 
@@ -481,7 +481,7 @@ public final class MasterSettler {
       Attributes head =
           file == object ? null : ports.read(state -> namespace.attributes(state, file));
       if (head != null && !leased.contains(file)) {
-        files.computeIfAbsent(head.getSet(), set -> new TreeSet<>()).add(file);
+        files.computeIfAbsent(head.getSet(), _ -> new TreeSet<>()).add(file);
       }
     }
 
@@ -494,7 +494,7 @@ public final class MasterSettler {
       }
       if (awaited.isEmpty()) {
         timer.cancel();
-        files.forEach((ofFiles, inodes) -> holdBack(ofFiles, inodes, held -> {}));
+        files.forEach((ofFiles, inodes) -> holdBack(ofFiles, inodes, _ -> {}));
         then.accept(unswept);
       }
     }

@@ -96,7 +96,7 @@ final class MemberChanges {
             .build();
     for (Member member : config.readers()) {
       if (isHeard(member.daemon())) {
-        ports.ask(member.daemon(), request, ports.times().memberCallNs(), reply -> {});
+        ports.ask(member.daemon(), request, ports.times().memberCallNs(), _ -> {});
       }
     }
     ports.after(PAUSE_NS, () -> scrubbing.remove(config.set()));
@@ -105,7 +105,7 @@ final class MemberChanges {
   private void join(LoggedSet set, Place place) {
     long id = set.config().set();
     joining.put(id, place.daemon());
-    invited.computeIfAbsent(id, key -> new HashSet<>()).add(place.daemon());
+    invited.computeIfAbsent(id, _ -> new HashSet<>()).add(place.daemon());
     Consumer<Boolean> finish =
         made -> {
           if (made) {
@@ -150,7 +150,7 @@ final class MemberChanges {
           && isHeard(member.daemon())
           && !daemons.get(member.daemon()).hasReplica(id)) {
         tidying.add(id);
-        ensure(set, member.daemon(), made -> ports.after(PAUSE_NS, () -> tidying.remove(id)));
+        ensure(set, member.daemon(), _ -> ports.after(PAUSE_NS, () -> tidying.remove(id)));
         return;
       }
     }
@@ -173,7 +173,7 @@ final class MemberChanges {
             uninvite(id, daemon);
             ReplicaLeft.Builder left =
                 ReplicaLeft.newBuilder().setSet(id).setDaemon(Convert.message(daemon));
-            ports.log(LogOperation.newBuilder().setReplicaLeft(left), logged -> {});
+            ports.log(LogOperation.newBuilder().setReplicaLeft(left), _ -> {});
           }
           ports.after(PAUSE_NS, () -> tidying.remove(id));
         });

@@ -87,7 +87,7 @@ final class NewSets {
     Request ensure = volumes.ensureRequest(volume, set);
     ports.askAll(
         set.members(),
-        member -> ensure,
+        _ -> ensure,
         ENSURE_CALLS * ports.times().memberCallNs(),
         replies -> onEnsured(volume, set, replies));
   }
@@ -96,8 +96,7 @@ final class NewSets {
     if (replies.values().stream().allMatch(Replies::isOk)) {
       LOG.info("volume {} gets set {}", volume, set.set());
       ports.log(
-          LogOperation.newBuilder().setPublishSet(name(volume, set)),
-          reply -> growing.remove(volume));
+          LogOperation.newBuilder().setPublishSet(name(volume, set)), _ -> growing.remove(volume));
       return;
     }
     for (Member member : set.members()) {
@@ -120,8 +119,7 @@ final class NewSets {
   private void drop(long volume, SetConfig set) {
     if (dropping.add(set.set())) {
       LogOperation.Builder drop = LogOperation.newBuilder().setDropSet(name(volume, set));
-      volumes.deleteReplicas(
-          List.of(set), () -> ports.log(drop, reply -> dropping.remove(set.set())));
+      volumes.deleteReplicas(List.of(set), () -> ports.log(drop, _ -> dropping.remove(set.set())));
     }
   }
 

@@ -54,7 +54,7 @@ public record NewerReplicas(
     SetRecord set = context.set(id);
     Member member = set == null ? null : Catalogue.config(set).memberOn(daemon);
     if (member != null && member.mode() == MemberMode.ERR) {
-      context.ask(daemon, OldCopies.create(set), context.times().memberCallNs(), reply -> {});
+      context.ask(daemon, OldCopies.create(set), context.times().memberCallNs(), _ -> {});
     }
   }
 
@@ -78,6 +78,6 @@ public record NewerReplicas(
     String text =
         "disk %s may have bytes that set %d lacks since the restore; see lockstep storage quarantine"
             .formatted(name, replica.getSet());
-    context.warn("newer-replica-found", name, text, replica.getSet(), reply -> {});
+    context.warn("newer-replica-found", name, text, replica.getSet(), _ -> {});
   }
 }

@@ -127,7 +127,7 @@ final class ObjectSettling {
 
   void start() {
     Request request = sealRequest();
-    ports.askAll(members, member -> request, ports.times().memberCallNs(), this::onStates);
+    ports.askAll(members, _ -> request, ports.times().memberCallNs(), this::onStates);
   }
 
   private Request sealRequest() {
@@ -179,7 +179,7 @@ final class ObjectSettling {
       new HalfHealedFiles(ports, namespace).onKept(config.set(), inode);
       ports.askAll(
           List.of(source),
-          member -> settleRequest(source, 0),
+          _ -> settleRequest(source, 0),
           ports.times().memberCallNs(),
           kept -> onKept(source, kept));
     } else {
@@ -212,7 +212,7 @@ final class ObjectSettling {
       // One of them may have a bad block, so each try picks one by chance.
       int turn = Long.hashCode(ports.nowNs() / 1000);
       Request fetch = settleRequest(sources.get(Math.floorMod(turn, sources.size())), REPORT_MS);
-      ports.askAll(missing, member -> fetch, ports.times().memberCallNs(), replies -> {});
+      ports.askAll(missing, _ -> fetch, ports.times().memberCallNs(), _ -> {});
     }
     then.onEnded(Result.SETTLED);
   }
@@ -263,7 +263,7 @@ final class ObjectSettling {
     int calls = copying.stream().anyMatch(this::answersOnlyAtTheEnd) ? PULL_CALLS : 1;
     ports.askAll(
         copying,
-        member -> pull,
+        _ -> pull,
         TimeUnit.MILLISECONDS.toNanos(REPORT_MS) + calls * ports.times().memberCallNs(),
         pulled -> onPulled(source, copying, pulled, next));
   }
@@ -405,7 +405,7 @@ final class ObjectSettling {
             .build();
     ports.askAll(
         List.of(source),
-        member -> sync,
+        _ -> sync,
         ports.times().memberCallNs(),
         synced -> onSynced(source, synced));
   }

@@ -100,7 +100,7 @@ public final class OldCopies {
     unansweredChanges = leaving.size();
     for (CopyJudge set : leaving) {
       context.log(
-          set.renumber(daemon, "member %d has a damaged database"), reply -> unansweredChanges--);
+          set.renumber(daemon, "member %d has a damaged database"), _ -> unansweredChanges--);
     }
     return !needed && leaving.isEmpty();
   }
@@ -137,9 +137,9 @@ public final class OldCopies {
       return false;
     }
     waiting.remove(id);
-    plan.changes.forEach(change -> context.log(change, reply -> {}));
+    plan.changes.forEach(change -> context.log(change, _ -> {}));
     for (Request request : plan.requests) {
-      context.askAt(said.getAddress(), id, request, context.times().memberCallNs(), reply -> {});
+      context.askAt(said.getAddress(), id, request, context.times().memberCallNs(), _ -> {});
     }
     return plan.changes.isEmpty() && plan.requests.isEmpty();
   }
@@ -230,7 +230,7 @@ public final class OldCopies {
     if (record != null) {
       context.log(
           LogOperation.newBuilder().setRegisterDaemon(record.toBuilder().clearRetirement()),
-          reply -> {});
+          _ -> {});
     }
   }
 

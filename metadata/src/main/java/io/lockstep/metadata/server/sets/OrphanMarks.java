@@ -89,14 +89,14 @@ public final class OrphanMarks {
         /* term= */ 0,
         /* cursor= */ 0,
         state -> onListed(replica.set.set(), state),
-        reply -> context.enter(this::listNext));
+        _ -> context.enter(this::listNext));
   }
 
   private void onListed(long set, ObjectState state) {
     Mark mark = new Mark(set, state.getInode(), state.getDirtyToken(), state.getDirtyCycle());
     if (lastRound.remove(mark) && !isBeingCopied(mark.inode)) {
       RareBranch.SETTLING_OF_ORPHAN_MARK.reach();
-      lockd.holdBack(set, List.of(mark.inode), false, code -> {});
+      lockd.holdBack(set, List.of(mark.inode), false, _ -> {});
     } else if (thisRound.size() < MARKS_MAX) {
       thisRound.add(mark);
     }

@@ -116,7 +116,7 @@ public final class Placement {
                   && sets.values().stream()
                       .noneMatch(
                           set -> has(set, place) && !(set.yields() && isStuck(place.daemon()))))
-          .forEach(place -> forget(Convert.message(place.daemon()), reply -> {}));
+          .forEach(place -> forget(Convert.message(place.daemon()), _ -> {}));
     }
   }
 

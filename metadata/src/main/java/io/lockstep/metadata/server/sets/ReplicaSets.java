@@ -102,7 +102,7 @@ public final class ReplicaSets {
           new ReplicaSetController(config, keeping.times(), keeping.rules(), nowNs);
       sets.put(config.set(), new Kept(keeper, record.getVolume()));
       logged.put(config.set(), config);
-      byVolume.computeIfAbsent(record.getVolume(), volume -> new ArrayList<>()).add(config.set());
+      byVolume.computeIfAbsent(record.getVolume(), _ -> new ArrayList<>()).add(config.set());
       index(config);
       for (Member member : config.members()) {
         Daemons.Daemon daemon = daemons.get(member.daemon());
@@ -127,7 +127,7 @@ public final class ReplicaSets {
 
   private void index(SetConfig config) {
     for (Member member : config.members()) {
-      byDaemon.computeIfAbsent(member.daemon(), daemon -> new TreeSet<>()).add(config.set());
+      byDaemon.computeIfAbsent(member.daemon(), _ -> new TreeSet<>()).add(config.set());
     }
   }
 
@@ -305,7 +305,7 @@ public final class ReplicaSets {
       run(
           set,
           keeper.onReport(
-              ticket(reply -> {}),
+              ticket(_ -> {}),
               config.epoch(),
               member.id(),
               member.incarnation(),

@@ -194,7 +194,7 @@ final class RestoredObjects {
                       .setCountsBlocks(true)
                       .setEntriesMax(OBJECTS_PER_PAGE))
               .build();
-      ports.askAll(members, member -> list, ports.times().memberCallNs(), this::onPages);
+      ports.askAll(members, _ -> list, ports.times().memberCallNs(), this::onPages);
     }
 
     private Pass pass() {
@@ -390,7 +390,7 @@ final class RestoredObjects {
             return changed;
           });
       if (directories != null) {
-        lockd.recallNames(0, directories, ports.times().operationNs(), code -> {});
+        lockd.recallNames(0, directories, ports.times().operationNs(), _ -> {});
       }
     }
 

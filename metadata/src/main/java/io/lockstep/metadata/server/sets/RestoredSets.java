@@ -129,7 +129,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     objects.prune(this::isWaiting);
     awaited.keySet().removeIf(set -> !isWaiting(set));
     Predicate<Report> isOld = report -> ports.nowNs() - report.heardNs() >= PRUNE_NS;
-    reports.forEach((set, ofSet) -> ofSet.values().removeIf(isOld.and(any -> !isWaiting(set))));
+    reports.forEach((set, ofSet) -> ofSet.values().removeIf(isOld.and(_ -> !isWaiting(set))));
     reports.values().removeIf(Map::isEmpty);
     forks.retain(reports.keySet());
     ports.after(PRUNE_NS, this::prune);
@@ -154,7 +154,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
   /** A daemon reports a replica of a set that is unknown, or for which the restore searches. */
   public void onFound(UUID daemon, ReplicaRow replica) {
     Found found = new Found(replica.getSet(), daemon);
-    Map<UUID, Report> ofSet = reports.computeIfAbsent(found.set(), set -> new HashMap<>());
+    Map<UUID, Report> ofSet = reports.computeIfAbsent(found.set(), _ -> new HashMap<>());
     long epoch =
         Math.max(replica.getEpoch(), ofSet.containsKey(daemon) ? ofSet.get(daemon).epoch() : 0);
     ofSet.put(daemon, new Report(epoch, replica.getInStepStamp(), ports.nowNs()));
@@ -184,7 +184,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
               .setSet(replica.getSet())
               .setDaemon(Convert.message(daemon))
               .setEpoch(replica.getEpoch());
-      ports.log(LogOperation.newBuilder().setAdoptSet(adopt), reply -> {});
+      ports.log(LogOperation.newBuilder().setAdoptSet(adopt), _ -> {});
     }
   }
 
@@ -243,7 +243,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
             .build();
     ports.askAll(
         newest.members(),
-        member -> ask,
+        _ -> ask,
         ports.times().memberCallNs(),
         replies -> {
           Set<UUID> answered = new HashSet<>(known);
@@ -260,12 +260,12 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
             // Members have a list only if the cluster has been at feature level 4.
             ExpectSets.Builder expect =
                 ExpectSets.newBuilder().setVolume(record.getVolume()).addAllSets(unknown);
-            ports.log(LogOperation.newBuilder().setExpectSets(expect), reply -> done.run());
+            ports.log(LogOperation.newBuilder().setExpectSets(expect), _ -> done.run());
           } else if (!daemons(newest.members()).containsAll(daemons(found.members()))) {
             RareBranch.RESTORE_FOLLOWS_MOVED_SET.reach();
             findNewest(record, restored, found, answered, done);
           } else {
-            ports.logAll(takeOver(restored, found, answered), reply -> done.run());
+            ports.logAll(takeOver(restored, found, answered), _ -> done.run());
           }
         });
   }

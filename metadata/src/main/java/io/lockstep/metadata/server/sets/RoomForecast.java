@@ -51,7 +51,7 @@ record RoomForecast(List<Disk> disks, Collection<LoggedSet> sets) {
                     : disk)
             .toList();
     return Shortage.of(
-            new Layout(retired, sets.stream().map(LoggedSet::placed).toList()), set -> true)
+            new Layout(retired, sets.stream().map(LoggedSet::placed).toList()), _ -> true)
         .replicas();
   }
 

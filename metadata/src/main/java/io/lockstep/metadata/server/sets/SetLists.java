@@ -46,7 +46,7 @@ public final class SetLists {
    * list when they return.
    */
   public void onLevelRaised() {
-    sets.configs().forEach(config -> tell(config.set(), reply -> {}));
+    sets.configs().forEach(config -> tell(config.set(), _ -> {}));
   }
 
   /** Answers OK when this file may get a segment in any set that its volume has now. */

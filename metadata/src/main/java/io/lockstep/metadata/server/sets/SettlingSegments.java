@@ -30,7 +30,7 @@ final class SettlingSegments {
   }
 
   void onBegun(long file) {
-    files.computeIfAbsent(file, key -> new OfFile()).running++;
+    files.computeIfAbsent(file, _ -> new OfFile()).running++;
     onAdvanced(file);
   }
 
@@ -50,7 +50,7 @@ final class SettlingSegments {
     if (settled) {
       onAdvanced(file);
     }
-    files.computeIfPresent(file, (key, segments) -> --segments.running == 0 ? null : segments);
+    files.computeIfPresent(file, (_, segments) -> --segments.running == 0 ? null : segments);
   }
 
   void await(long file, Runnable then) {

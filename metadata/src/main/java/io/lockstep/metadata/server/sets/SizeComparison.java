@@ -136,7 +136,7 @@ final class SizeComparison {
     StatObject.Builder stat = StatObject.newBuilder().setSet(config.set()).setInode(inode);
     ports.askAll(
         config.readers(),
-        member -> Request.newBuilder().setStatObject(stat).build(),
+        _ -> Request.newBuilder().setStatObject(stat).build(),
         ports.times().memberCallNs(),
         replies -> {
           if (file.equals(atRest(inode)) && board.epoch(config.set()) == config.epoch()) {

@@ -94,8 +94,8 @@ public final class SizeScrub {
       // A program may have truncated the file to the size that it shows.
       long inode = takeTurn(found);
       running++;
-      comparison.file(inode, wrong -> {}, reply -> running--);
-      found.computeIfPresent(inode, (key, row) -> isOutdated(row) ? null : row);
+      comparison.file(inode, _ -> {}, _ -> running--);
+      found.computeIfPresent(inode, (_, row) -> isOutdated(row) ? null : row);
     }
     if (ports.nowNs() - beganNs >= DELAY_NS) {
       scrubbedMs.keySet().removeIf(set -> board.config(set) == null);
@@ -129,7 +129,7 @@ public final class SizeScrub {
           running--;
           if (Replies.isOk(reply)) {
             long cursor = reply.getScrubSizes().getCursor();
-            due.computeIfPresent(set, (key, before) -> cursor == 0 ? null : cursor);
+            due.computeIfPresent(set, (_, _) -> cursor == 0 ? null : cursor);
           }
         });
   }

@@ -67,7 +67,7 @@ public final class Volumes {
   /** The callers that wait for a volume that is being created. */
   private final Map<Long, List<Consumer<Reply>>> making = new HashMap<>();
 
-  private Consumer<VolumeRecord> onRemoving = volume -> {};
+  private Consumer<VolumeRecord> onRemoving = _ -> {};
 
   public Volumes(MasterContext ports, Daemons daemons, Placement placement) {
     this.ports = ports;
@@ -79,7 +79,7 @@ public final class Volumes {
   public void resume(List<VolumeRecord> volumes) {
     for (VolumeRecord volume : volumes) {
       if (volume.getState() == VolumeRecord.State.CREATING) {
-        make(volume, ports.nowNs() + CREATE_NS, reply -> {});
+        make(volume, ports.nowNs() + CREATE_NS, _ -> {});
       } else if (volume.getState() == VolumeRecord.State.DELETING) {
         remove(volume);
       }
@@ -307,7 +307,7 @@ public final class Volumes {
       return;
     }
     LOG.warn("volume '{}' is not made: {}", volume.getName(), ensured.getMessage());
-    retire(order(volume).setForce(true), reply -> then.accept(ensured));
+    retire(order(volume).setForce(true), _ -> then.accept(ensured));
   }
 
   // ---- delete
@@ -369,7 +369,7 @@ public final class Volumes {
     Map<UUID, List<Long>> byDaemon = new LinkedHashMap<>();
     for (SetConfig set : sets) {
       for (UUID holder : holders(set)) {
-        byDaemon.computeIfAbsent(holder, daemon -> new ArrayList<>()).add(set.set());
+        byDaemon.computeIfAbsent(holder, _ -> new ArrayList<>()).add(set.set());
       }
     }
     BiConsumer<UUID, Consumer<Reply>> empty =
@@ -379,7 +379,7 @@ public final class Volumes {
                 1,
                 (set, done) -> deleteReplica(set, daemon, () -> done.accept(Replies.OK)),
                 emptied);
-    FanOut.run(byDaemon.keySet(), byDaemon.size(), empty, deleted -> then.run());
+    FanOut.run(byDaemon.keySet(), byDaemon.size(), empty, _ -> then.run());
   }
 
   /** The members, and former members that are heard and have yet to delete their replica. */

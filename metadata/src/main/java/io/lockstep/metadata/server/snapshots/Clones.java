@@ -252,9 +252,9 @@ public final class Clones {
       Request request = Request.newBuilder().setAdoptConfig(adopt).build();
       ports.askAll(
           config.members(),
-          member -> request,
+          _ -> request,
           ports.times().memberCallNs(),
-          replies -> then.accept(Replies.OK));
+          _ -> then.accept(Replies.OK));
     }
   }
 }

@@ -100,7 +100,7 @@ public final class DirtySync {
               .build();
       ports.askAll(
           config.writers(),
-          member -> request,
+          _ -> request,
           SYNC_CALLS * ports.times().memberCallNs(),
           replies -> {
             if (!failed(config, replies)) {
@@ -127,7 +127,7 @@ public final class DirtySync {
       }
       switch (code) {
         case STALE_EPOCH, BUSY, SET_CLOSED -> ports.after(RETRY_NS, this::next);
-        default -> settler.blame(config, failed, code, reply -> ports.after(RETRY_NS, this::next));
+        default -> settler.blame(config, failed, code, _ -> ports.after(RETRY_NS, this::next));
       }
     }
   }

@@ -271,7 +271,7 @@ public final class MirrorKeeper {
           failure.setSinceMs(record.getSinceMs()).setFailure(reply.getMessage());
           context.log(
               LogOperation.newBuilder().setFailSwitch(failure),
-              logged -> context.after(PAUSE_NS, () -> busy.remove(volume)));
+              _ -> context.after(PAUSE_NS, () -> busy.remove(volume)));
         });
   }
 

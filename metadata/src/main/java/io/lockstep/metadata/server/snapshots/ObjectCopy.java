@@ -153,7 +153,7 @@ public final class ObjectCopy {
             .build();
     ports.askAll(
         members,
-        member -> request,
+        _ -> request,
         ports.times().memberCallNs(),
         replies -> {
           if (!endedByFailure(replies, true)) {
@@ -261,10 +261,7 @@ public final class ObjectCopy {
     } else if (copying.stream().allMatch(member -> member.mode() == MemberMode.WO)
         && ports.nowNs() - startNs >= ports.times().memberCallNs()) {
       settler.blame(
-          config,
-          copying.getFirst(),
-          ErrorCode.TIMED_OUT,
-          reply -> then.accept(ErrorCode.TIMED_OUT));
+          config, copying.getFirst(), ErrorCode.TIMED_OUT, _ -> then.accept(ErrorCode.TIMED_OUT));
     } else {
       progressed = true;
       copyFrom(offset);
@@ -347,7 +344,7 @@ public final class ObjectCopy {
           boolean own = alone || (!slow && sources.get(member.id()).equals(member));
           if (own || code == ErrorCode.IO_ERROR) {
             RareBranch.COPY_BLAMES_MEMBER.reach();
-            settler.blame(config, member, code, reply -> then.accept(code));
+            settler.blame(config, member, code, _ -> then.accept(code));
           } else {
             // Perhaps its source has failed. The seal of the next try shows a member that is
             // dead.

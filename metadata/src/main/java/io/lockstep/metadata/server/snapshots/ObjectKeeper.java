@@ -177,7 +177,7 @@ public final class ObjectKeeper {
       then.accept(ErrorCode.OK);
       return;
     }
-    Line line = lines.computeIfAbsent(file.getSet(), key -> new Line(file.getVolume()));
+    Line line = lines.computeIfAbsent(file.getSet(), _ -> new Line(file.getVolume()));
     Copying copying = new Copying(inode, token, seal, line, then);
     if (line.running < AT_ONCE_MAX) {
       line.running++;

@@ -101,7 +101,7 @@ public final class RoomMaker {
     LOG.warn("{}", text);
     // Such schedules need feature level 3. The warning goes first, as the leader may die in
     // between.
-    context.warn("snapshot-dropped", volume.getName(), text, snapshot.getSnapshot(), reply -> {});
-    snapshots.retire(volume.getVolume(), snapshot.getSnapshot(), reply -> {});
+    context.warn("snapshot-dropped", volume.getName(), text, snapshot.getSnapshot(), _ -> {});
+    snapshots.retire(volume.getVolume(), snapshot.getSnapshot(), _ -> {});
   }
 }

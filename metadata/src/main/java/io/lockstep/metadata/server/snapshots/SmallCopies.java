@@ -78,7 +78,7 @@ final class SmallCopies {
     Request request = Request.newBuilder().setCopyObjects(call).build();
     ports.askAll(
         config.writers(),
-        member -> request,
+        _ -> request,
         (1 + small.size() / COPIES_PER_PART) * ports.times().memberCallNs() / PARTS_OF_CALL,
         replies -> then.accept(madeByAll(small, replies.values())));
   }

@@ -97,7 +97,7 @@ public final class SnapshotScheduler {
     VolumeSnapshotsRecord all = snapshots.snapshots(job.volume());
     for (SnapshotRecord old : Schedules.surplus(all, job.everySeconds())) {
       LOG.info("volume {}: the schedule deletes snapshot '{}'", volume, old.getName());
-      snapshots.retire(job.volume(), old.getSnapshot(), reply -> {});
+      snapshots.retire(job.volume(), old.getSnapshot(), _ -> {});
     }
   }
 }

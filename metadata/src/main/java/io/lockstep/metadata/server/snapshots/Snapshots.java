@@ -113,7 +113,7 @@ public final class Snapshots {
       for (SnapshotRecord each : snapshots(volume.getVolume()).getSnapshotsList()) {
         if (each.getState() == State.CUT) {
           RareBranch.SNAPSHOT_LEFT_BY_FORMER_LEADER.reach();
-          retire(volume.getVolume(), each.getSnapshot(), reply -> {});
+          retire(volume.getVolume(), each.getSnapshot(), _ -> {});
         } else if (each.getState() == State.DELETING) {
           retired.add(new Retired(volume.getVolume(), each.getSnapshot()));
         }
@@ -152,7 +152,7 @@ public final class Snapshots {
       if (each.getState() == State.CUT) {
         clearing = true;
         // After a failure, the next tick finds it again.
-        retireOnce(volume, each.getSnapshot(), reply -> clearing = false);
+        retireOnce(volume, each.getSnapshot(), _ -> clearing = false);
       }
     }
   }
@@ -165,7 +165,7 @@ public final class Snapshots {
       UndoSnapshots.expired(all, ports.wallTimeNs())
           .ifPresent(old -> {
             expiring = true;
-            retireOnce(volume, old.getSnapshot(), reply -> expiring = false);
+            retireOnce(volume, old.getSnapshot(), _ -> expiring = false);
           });
     }
   }
@@ -209,7 +209,7 @@ public final class Snapshots {
         snapshot,
         reply -> {
           if (!Replies.isOk(reply) && Replies.code(reply) != ErrorCode.RESOURCE_BUSY) {
-            ports.after(PAUSE_NS, () -> retire(volume, snapshot, again -> {}));
+            ports.after(PAUSE_NS, () -> retire(volume, snapshot, _ -> {}));
           }
           then.accept(reply);
         });
@@ -492,7 +492,7 @@ public final class Snapshots {
 
     private void giveUp(long snapshot, ErrorCode code) {
       LOG.warn("volume {}: no snapshot '{}': {}", volume.getName(), request.getName(), code);
-      retire(volume.getVolume(), snapshot, reply -> {});
+      retire(volume.getVolume(), snapshot, _ -> {});
       end(notMade());
     }
 

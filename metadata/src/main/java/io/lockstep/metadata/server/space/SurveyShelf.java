@@ -49,7 +49,7 @@ final class SurveyShelf {
   }
 
   private Shelved of(long volume) {
-    return volumes.computeIfAbsent(volume, id -> new Shelved());
+    return volumes.computeIfAbsent(volume, _ -> new Shelved());
   }
 
   /**

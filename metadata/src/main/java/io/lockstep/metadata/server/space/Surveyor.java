@@ -249,7 +249,7 @@ final class Surveyor {
             next.run();
           });
         },
-        failure ->
+        _ ->
             context.enter(() -> {
               end(job);
               next.run();

@@ -65,7 +65,7 @@ public record DaemonContext(
     try {
       io.execute(task);
       return true;
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       return false;
     }
   }

@@ -117,7 +117,7 @@ public final class InlineKeeper {
     try {
       daemon.data().check();
       return true;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -201,7 +201,7 @@ public final class InlineKeeper {
       }
       try {
         daemon.io().execute(() -> sync(draft));
-      } catch (RejectedExecutionException closing) {
+      } catch (RejectedExecutionException _) {
         drafts.forEach(InlineDraft::close);
       }
     }

@@ -244,7 +244,7 @@ public final class ObjectSyncs {
   private void syncAlone(StoredObject object, ObjectSync sync, SyncJob job) {
     try {
       daemon.io().execute(() -> runSync(object, sync, job));
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       // The disk has not failed, so the object must not stop: the daemon syncs it at its end.
       syncs.remove(object);
       sync.release();

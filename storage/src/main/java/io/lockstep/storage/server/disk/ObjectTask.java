@@ -64,7 +64,7 @@ public final class ObjectTask<T> extends DiskOperation {
       Step<T> step,
       BiConsumer<@Nullable T, ErrorCode> then) {
     List<Range> ranges = reads.isEmpty() ? List.of() : List.of(reads);
-    read(context, key, object -> ranges, (object, fetched) -> step.run(object), then);
+    read(context, key, _ -> ranges, (object, _) -> step.run(object), then);
   }
 
   /** The same for a step whose bytes depend on the object. */
@@ -84,10 +84,10 @@ public final class ObjectTask<T> extends DiskOperation {
         context,
         key,
         object -> {
-          disk.syncs().sync(object, (code, message) -> context.toControl(() -> then.accept(code)));
+          disk.syncs().sync(object, (code, _) -> context.toControl(() -> then.accept(code)));
           return true;
         },
-        (done, code) -> {
+        (_, code) -> {
           if (!code.isOk()) {
             then.accept(code);
           }

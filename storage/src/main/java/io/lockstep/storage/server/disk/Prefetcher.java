@@ -104,7 +104,7 @@ public final class Prefetcher {
         }
       });
       return true;
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       return false;
     }
   }

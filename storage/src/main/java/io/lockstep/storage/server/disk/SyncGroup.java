@@ -84,7 +84,7 @@ public final class SyncGroup {
       io.execute(() -> run(whole, members));
       running = true;
       agent.schedule(SLOW_NS, () -> onSlow(members));
-    } catch (RejectedExecutionException e) {
+    } catch (RejectedExecutionException _) {
       members.forEach(member -> member.alone.run());
     }
   }

@@ -174,7 +174,7 @@ abstract class ChangeOperation extends RequestOperation {
     boolean fixesSize = isFirstOfToken() && sizes.syncsBeforeFirstChange(object.isSizeUnsynced());
     if (!synced && (fixesSize || wantsSyncFirst(object))) {
       synced = true;
-      agent.syncs().sync(object, (code, message) -> agent.resume(this));
+      agent.syncs().sync(object, (_, _) -> agent.resume(this));
       return false;
     }
     // A healing copy may have any length.

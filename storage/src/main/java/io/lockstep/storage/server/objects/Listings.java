@@ -57,7 +57,7 @@ public final class Listings {
 
   /** Lists all objects and tombstones. */
   public ListMarksReply all(long set, long cursor, int entriesMax) throws IOException, Outcome {
-    return page(set, cursor, false, entriesMax, marks -> true);
+    return page(set, cursor, false, entriesMax, _ -> true);
   }
 
   /** As {@link #all}, with the blocks of each object. For a replica that is closed. */
@@ -138,7 +138,7 @@ public final class Listings {
       long modifiedNs = file.lastModifiedTime().to(TimeUnit.NANOSECONDS);
       return Replica.state(key.inode(), marks, true, file.size())
           .setMtime(Convert.timestamp(modifiedNs));
-    } catch (IOException e) {
+    } catch (IOException _) {
       return Replica.state(key.inode(), marks, false, 0);
     }
   }

@@ -110,7 +110,7 @@ public final class ObjectReset extends DiskOperation {
       return false;
     }
     if (agent.syncs().isSyncing(object)) {
-      agent.syncs().sync(object, (code, message) -> agent.resume(this));
+      agent.syncs().sync(object, (_, _) -> agent.resume(this));
       return false;
     }
     replica.checkEpoch(epoch);

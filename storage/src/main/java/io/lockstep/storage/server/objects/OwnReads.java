@@ -20,10 +20,10 @@ import io.lockstep.wire.message.Request;
  */
 public final class OwnReads {
   private static final PeerIdentity SELF =
-      new PeerIdentity(Role.STORAGE, Holder.OF_SECRET, "this daemon", 0, 0, null, 0, push -> false);
+      new PeerIdentity(Role.STORAGE, Holder.OF_SECRET, "this daemon", 0, 0, null, 0, _ -> false);
 
   /** A copy for a snapshot or clone waits until its source has no doubted blocks. */
-  private static final DoubtedReads SETTLED = (operation, object, offset, length) -> false;
+  private static final DoubtedReads SETTLED = (_, _, _, _) -> false;
 
   private final DaemonContext context;
   private final long set;

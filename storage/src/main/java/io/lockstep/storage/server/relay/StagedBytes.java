@@ -90,7 +90,7 @@ final class StagedBytes {
 
   /** Frees the place of a payload that was taken. */
   synchronized void onWritten(Key key, Kept taken) {
-    writing.computeIfPresent(key.mount, (mount, count) -> count == 1 ? null : count - 1);
+    writing.computeIfPresent(key.mount, (_, count) -> count == 1 ? null : count - 1);
     places.giveBack(taken.volume, 1);
   }
 
@@ -103,7 +103,7 @@ final class StagedBytes {
   }
 
   synchronized void dropAll() {
-    dropIf((key, each) -> true);
+    dropIf((_, _) -> true);
   }
 
   synchronized int count() {

@@ -74,7 +74,7 @@ final class BlockSharing {
       StoredObject object = agent.table().object(lender);
       if (!synced && Loan.isWorthIt(context.layers(), object.sizeBytes())) {
         synced = true;
-        agent.syncs().sync(object, (code, message) -> agent.resume(this));
+        agent.syncs().sync(object, (_, _) -> agent.resume(this));
         return false;
       }
       return true;

@@ -122,8 +122,7 @@ final class Borrowing {
     long inodeMax = other.heal.inodeMax(view.mode(), view.epoch());
     if (inodeMax != 0) {
       Repair lending = new Repair(Repair.Kind.HEAL, 0, view.epoch(), Token.NONE);
-      holders.put(
-          other.set, new RepairOperation.Owner(other, lending, (cause, inode) -> {}, inode -> {}));
+      holders.put(other.set, new RepairOperation.Owner(other, lending, (_, _) -> {}, _ -> {}));
       addHolder(other, view.epoch(), inodeMax);
     }
   }
@@ -200,7 +199,7 @@ final class Borrowing {
     private int syncs;
 
     AtRest(Owner owner, Repair.Step step, long inode, Runnable onEnded) {
-      super(owner, step, inode, code -> onEnded.run());
+      super(owner, step, inode, _ -> onEnded.run());
     }
 
     abstract void act(DiskAgent agent, boolean atRest) throws IOException, Outcome;

@@ -336,7 +336,7 @@ public final class HealRunner implements RepairSteps.Machine {
           context.toControl(() -> healer.onHighest(view.member(), highest));
         }
         page = listings.own(replica.set, effect.cursor(), effect.all());
-      } catch (IOException e) {
+      } catch (IOException _) {
         code = ErrorCode.IO_ERROR;
       } catch (Outcome e) {
         code = e.code();
@@ -377,7 +377,7 @@ public final class HealRunner implements RepairSteps.Machine {
     }
     run(healer.onReported(code));
     for (SetConfigMessage config : reply.getSetConfigs().getSetsList()) {
-      configs.adopt(config, (ignored, message) -> {});
+      configs.adopt(config, (_, _) -> {});
     }
   }
 

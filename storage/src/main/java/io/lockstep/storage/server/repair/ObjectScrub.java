@@ -327,7 +327,7 @@ final class ObjectScrub {
           key,
           new Range(block * Limits.BLOCK_BYTES, (block + 1) * Limits.BLOCK_BYTES),
           object -> object.audit().rewriteBlock(block),
-          (done, code) -> {
+          (done, _) -> {
             if (Boolean.TRUE.equals(done)) {
               onWritten(true);
             } else {
@@ -399,7 +399,7 @@ final class ObjectScrub {
             intents.begin(key, block);
             return object.audit().restoreBlockSafely(block, ByteBuffer.wrap(bytes));
           },
-          (done, code) -> onWritten(Boolean.TRUE.equals(done)));
+          (done, _) -> onWritten(Boolean.TRUE.equals(done)));
     }
 
     private void onWritten(boolean done) {

@@ -116,8 +116,7 @@ final class RepairSteps {
   void run(HealEffect effect) {
     switch (effect) {
       case HealEffect.StatSource stat -> {
-        badCopies.computeIfPresent(
-            stat.inode(), (inode, task) -> task == stat.task() ? task : null);
+        badCopies.computeIfPresent(stat.inode(), (_, task) -> task == stat.task() ? task : null);
         stat(stat);
       }
       case HealEffect.Begin begin ->
@@ -192,7 +191,7 @@ final class RepairSteps {
 
   /** Gives up a failed repair, so that another repair can take the object. */
   void abandon(long inode, long task, Runnable onEnded) {
-    submit(inode, new RepairEnd.Abandon(owner(task), inode, code -> context.toControl(onEnded)));
+    submit(inode, new RepairEnd.Abandon(owner(task), inode, _ -> context.toControl(onEnded)));
   }
 
   private void submit(long inode, DiskOperation operation) {
@@ -310,7 +309,7 @@ final class RepairSteps {
   private static Regions regions(ByteString encoded) {
     try {
       return Regions.decode(encoded.asReadOnlyByteBuffer());
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       return Regions.ALL;
     }
   }

@@ -59,7 +59,7 @@ public final class RunningVotes implements DoubtedReads {
   }
 
   private void await(ObjectKey key, RequestOperation operation, Vote vote) {
-    List<RequestOperation> line = waiting.computeIfAbsent(key, any -> new ArrayList<>());
+    List<RequestOperation> line = waiting.computeIfAbsent(key, _ -> new ArrayList<>());
     line.add(operation);
     if (line.size() == 1) {
       vote.start(failure -> onEnded(key, failure));

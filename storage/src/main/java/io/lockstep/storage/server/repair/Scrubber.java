@@ -135,7 +135,7 @@ public final class Scrubber {
             context,
             replica,
             wrong.object().inode(),
-            (offset, next) -> context.toControl(next),
+            (_, next) -> context.toControl(next),
             repaired -> {
               repairing = false;
               urgent.remove(wrong);

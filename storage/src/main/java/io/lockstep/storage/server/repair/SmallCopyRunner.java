@@ -83,7 +83,7 @@ final class SmallCopyRunner {
     this.request = request;
     Repair repair =
         new Repair(Repair.Kind.COPY, task, request.getEpoch(), Convert.token(request.getToken()));
-    this.owner = new RepairOperation.Owner(replica, repair, (cause, inode) -> {}, inode -> {});
+    this.owner = new RepairOperation.Owner(replica, repair, (_, _) -> {}, _ -> {});
     this.items = request.getItemsList().stream().map(Item::new).toList();
     this.then = then;
   }
@@ -144,7 +144,7 @@ final class SmallCopyRunner {
     for (Item item : items) {
       if (!item.code.isOk()) {
         body.addFailuresBuilder().setInode(item.to()).setCode(item.code.number());
-        context.disk(item.to()).resume(new RepairEnd.Abandon(owner, item.to(), code -> {}));
+        context.disk(item.to()).resume(new RepairEnd.Abandon(owner, item.to(), _ -> {}));
       }
     }
     Reply answer = Reply.newBuilder().setSyncObjects(body).build();

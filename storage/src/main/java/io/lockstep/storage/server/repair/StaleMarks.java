@@ -47,7 +47,7 @@ public final class StaleMarks {
   /** Called for each configuration in which the replica is RW. */
   public void onInStep(Replica replica) {
     // Requests under the former configuration may still set such marks.
-    EpochBarrier.run(context, disk -> {}, () -> cleanNext(replica, 0));
+    EpochBarrier.run(context, _ -> {}, () -> cleanNext(replica, 0));
   }
 
   private void clean(Replica replica, Replica.View view, long cursor) {
@@ -62,7 +62,7 @@ public final class StaleMarks {
           mark -> context.disk(mark.inode()).resume(new Clear(replica, view.epoch(), mark)));
       if (stale.size() >= PAGE_MARKS) {
         long last = stale.getLast().inode();
-        EpochBarrier.run(context, disk -> {}, () -> cleanNext(replica, last));
+        EpochBarrier.run(context, _ -> {}, () -> cleanNext(replica, last));
       }
     });
   }

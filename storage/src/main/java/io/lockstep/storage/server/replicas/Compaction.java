@@ -108,7 +108,7 @@ final class Compaction {
             relocation.read(object, first);
             return true;
           },
-          (done, code) -> read(groups));
+          (_, _) -> read(groups));
     } else if (relocation.isEmpty()) {
       onStepped();
     } else {
@@ -156,7 +156,7 @@ final class Compaction {
       } catch (IOException | Outcome e) {
         LOG.warn("object {} stays scattered for now: {}", key, e.getMessage());
       }
-      agent.syncs().sync(object, (code, message) -> context.toControl(Compaction.this::switchNext));
+      agent.syncs().sync(object, (_, _) -> context.toControl(Compaction.this::switchNext));
       return false;
     }
 

@@ -64,7 +64,7 @@ public final class ConfigKeeper {
   private final Set<Long> fetching = new HashSet<>();
 
   private final Shares<String> waitingShares = new Shares<>(WAITING_MAX);
-  private Renumbering renumbering = set -> {};
+  private Renumbering renumbering = _ -> {};
   private Runnable register = () -> {};
 
   public ConfigKeeper(DaemonContext context, MasterLink master, Listener listener) {
@@ -139,7 +139,7 @@ public final class ConfigKeeper {
       onDone.accept(ErrorCode.IO_ERROR, e.getMessage());
       return;
     }
-    EpochBarrier.run(context, disk -> {}, () -> onDone.accept(ErrorCode.OK, ""));
+    EpochBarrier.run(context, _ -> {}, () -> onDone.accept(ErrorCode.OK, ""));
   }
 
   /** The newer of two configurations, with the sets of the volume that either names (P31). */
@@ -196,7 +196,7 @@ public final class ConfigKeeper {
       return;
     }
     waiting
-        .computeIfAbsent(set, s -> new ArrayDeque<>())
+        .computeIfAbsent(set, _ -> new ArrayDeque<>())
         .add(new Waiting(party, epoch, deadlineNs, onKnown, onLate));
     fetch(set);
   }
@@ -222,10 +222,7 @@ public final class ConfigKeeper {
     master.ask(
         Request.newBuilder().setGetSetConfigs(sets).build(),
         reply -> {
-          reply
-              .getSetConfigs()
-              .getSetsList()
-              .forEach(config -> adopt(config, (code, message) -> {}));
+          reply.getSetConfigs().getSetsList().forEach(config -> adopt(config, (_, _) -> {}));
           then.run();
         });
   }
@@ -245,7 +242,7 @@ public final class ConfigKeeper {
   private void onFetched(long set, RetryPause pauses, Reply reply) {
     if (Replies.isOk(reply)) {
       for (SetConfigMessage config : reply.getSetConfigs().getSetsList()) {
-        adopt(config, (code, message) -> {});
+        adopt(config, (_, _) -> {});
       }
     }
     dropLate(set);

@@ -224,7 +224,7 @@ public final class Registration {
     pauses.onDone();
     context.healRate().set(reply.getRegisterDaemon().getHealBytesPerSecond());
     for (SetConfigMessage config : reply.getRegisterDaemon().getSetsList()) {
-      configs.adoptJudged(config, (ignored, message) -> {});
+      configs.adoptJudged(config, (_, _) -> {});
     }
     boolean first = !known;
     known = true;

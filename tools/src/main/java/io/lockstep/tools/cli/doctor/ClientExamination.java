@@ -173,7 +173,7 @@ public final class ClientExamination {
       String remount =
           NextStep.forMount(mount, ProcessState.DEAD, masters).replaceFirst("^next: ", "");
       Optional<Finding> shutOut =
-          told.filter(any -> runs).flatMap(reply -> withoutSession(mount, reply, remount));
+          told.filter(_ -> runs).flatMap(reply -> withoutSession(mount, reply, remount));
       if (shutOut.isPresent()) {
         found.add(shutOut.get());
       } else if (state == ProcessState.NOT_ANSWERING && runs && explained) {

@@ -187,7 +187,7 @@ public final class Diagnosis {
     for (MemberView member : members) {
       if (!SAID_ELSEWHERE.contains(member.state())) {
         String state = member.name() + " " + member.state();
-        ill.computeIfAbsent(state, key -> new ArrayList<>()).add(member);
+        ill.computeIfAbsent(state, _ -> new ArrayList<>()).add(member);
       }
     }
     return ill.values();
@@ -308,7 +308,7 @@ public final class Diagnosis {
     return status.getDaemonsList().stream()
         .filter(row -> move.getName().isEmpty() || row.getDaemon().equals(move.getDaemon()))
         .filter(row -> row.getRetiring() && row.getAlive())
-        .filter(row -> status.getLevel() >= FeatureLevel.THIRD)
+        .filter(_ -> status.getLevel() >= FeatureLevel.THIRD)
         .map(row -> "; or keep the disk: lockstep storage drain " + Shell.quote(row.getName()))
         .findFirst()
         .map(command -> command + " --cancel")

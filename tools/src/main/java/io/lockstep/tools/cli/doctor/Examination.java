@@ -157,7 +157,7 @@ public final class Examination {
       MasterViews.down(masters).forEach(this::add);
       OldLogFindings.of(connection).forEach(this::add);
       MasterLoss.ofMajority(masters).ifPresent(this::add);
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // The refusal of the first question says why.
     }
   }

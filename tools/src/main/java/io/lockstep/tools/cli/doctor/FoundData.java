@@ -55,7 +55,7 @@ record FoundData(List<Finding> astray, List<String> stopped) {
         () -> {
           try {
             found.complete(look(directory, status));
-          } catch (IOException | UserError e) {
+          } catch (IOException | UserError _) {
             // The findings about this machine's processes name what cannot be read.
             found.complete(NONE);
           }
@@ -110,7 +110,7 @@ record FoundData(List<Finding> astray, List<String> stopped) {
           .whyEnded(role)
           .filter(why -> why.getKind() == DownReason.Kind.DISK_HANGS)
           .isPresent();
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

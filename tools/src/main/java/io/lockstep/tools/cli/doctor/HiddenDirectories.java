@@ -45,7 +45,7 @@ public final class HiddenDirectories {
   private static boolean isMaster(Path data) {
     try {
       return MasterDirectory.clusterOf(data) != 0;
-    } catch (IOException e) {
+    } catch (IOException _) {
       // Damaged files are no way back.
       return false;
     }

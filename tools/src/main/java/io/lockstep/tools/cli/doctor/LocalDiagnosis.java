@@ -60,7 +60,7 @@ public final class LocalDiagnosis {
       throws UserError, IOException {
     LocalCluster local = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
     List<Finding> found = new ArrayList<>();
-    for (LocalProcesses.Row row : new LocalProcesses(local, step -> {}).status(connection, probe)) {
+    for (LocalProcesses.Row row : new LocalProcesses(local, _ -> {}).status(connection, probe)) {
       boolean mount = row.role().equals(ClusterDirectory.MOUNT);
       if (!row.isWell() && (cluster == null || !mount)) {
         found.add(mount ? mount(row) : daemon(row, directory, cluster));

@@ -64,7 +64,7 @@ public final class LostMetadata {
     List<Path> beside;
     try {
       beside = DurableFiles.list(top);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return Optional.empty();
     }
     String first =
@@ -85,7 +85,7 @@ public final class LostMetadata {
   private static boolean isMasterOf(long cluster, Path data) {
     try {
       return MasterDirectory.clusterOf(data) == cluster;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }

@@ -69,7 +69,7 @@ public final class Precautions {
                 "if its directory is lost, so are all files",
                 "with FILE on another disk: lockstep metadata backup FILE" + cluster));
       }
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // The findings say why, or the cluster keeps no history yet.
     }
     return found;

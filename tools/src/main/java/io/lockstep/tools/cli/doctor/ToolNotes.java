@@ -164,7 +164,7 @@ public final class ToolNotes {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(root.resolve(directory), glob)) {
       files.forEach(file -> all.add(text(file)));
       return all;
-    } catch (IOException | DirectoryIteratorException e) {
+    } catch (IOException | DirectoryIteratorException _) {
       return List.of();
     }
   }
@@ -176,7 +176,7 @@ public final class ToolNotes {
   private static String text(Path file) {
     try {
       return new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
-    } catch (IOException e) {
+    } catch (IOException _) {
       return "";
     }
   }

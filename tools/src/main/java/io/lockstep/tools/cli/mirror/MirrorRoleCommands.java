@@ -33,7 +33,7 @@ final class MirrorRoleCommands {
     @Override
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connectToDestroy()) {
-        MirroredVolume mirror = MirroredVolume.of(connection, volume.name(), step -> {});
+        MirroredVolume mirror = MirroredVolume.of(connection, volume.name(), _ -> {});
         State state = mirror.state();
         if (state == State.WRITABLE || state == State.DEMOTED) {
           throw mirror.noMirror();
@@ -63,7 +63,7 @@ final class MirrorRoleCommands {
     @Override
     public Integer call() throws UserError, Outcome {
       try (AdminConnection connection = cluster.connectToDestroy()) {
-        MirroredVolume source = MirroredVolume.of(connection, volume.name(), step -> {});
+        MirroredVolume source = MirroredVolume.of(connection, volume.name(), _ -> {});
         String name = source.name();
         if (source.state() == State.WRITABLE
             && source.mirrors().list().stream()

@@ -98,7 +98,7 @@ public final class ClusterOptions {
           return "; " + role + " has ended: " + reason.get().getText() + "; mend that first";
         }
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       // That no master answers matters more.
     }
     return "";

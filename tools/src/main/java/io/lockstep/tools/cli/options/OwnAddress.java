@@ -27,7 +27,7 @@ public final class OwnAddress {
           socket.connect(
               new InetSocketAddress(address, Integer.parseInt(server.substring(colon + 1))));
           return socket.getLocalAddress().getHostAddress().replaceAll("%.*", "");
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException | RuntimeException _) {
           // No route to this one.
         }
       }
@@ -39,7 +39,7 @@ public final class OwnAddress {
   private static List<InetAddress> addresses(String host) {
     try {
       return List.of(InetAddress.getAllByName(host));
-    } catch (UnknownHostException e) {
+    } catch (UnknownHostException _) {
       return List.of();
     }
   }

@@ -34,7 +34,7 @@ public final class SameAgain implements IParameterPreprocessor {
       return value instanceof Path path
           ? Files.isSameFile(path, HomePath.expand(word))
           : word.equals(value);
-    } catch (IOException | UserError e) {
+    } catch (IOException | UserError _) {
       return false;
     }
   }

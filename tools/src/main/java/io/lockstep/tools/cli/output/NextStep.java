@@ -118,7 +118,7 @@ public final class NextStep {
           return Optional.of(each);
         }
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The quickstarts cannot be read: the general advice has to do.
     }
     return Optional.empty();

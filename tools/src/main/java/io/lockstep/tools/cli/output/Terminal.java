@@ -25,6 +25,6 @@ public final class Terminal {
 
   /** Prints each step of a long command with the time since now, if somebody watches. */
   public static Consumer<String> progress(PrintWriter err) {
-    return isStderr() ? Steps.printedTo(err) : step -> {};
+    return isStderr() ? Steps.printedTo(err) : _ -> {};
   }
 }

@@ -144,7 +144,7 @@ public record UndoableRevert(
             Request.newBuilder()
                 .setDeleteSnapshot(DeleteSnapshot.newBuilder().setVolume(volume).setName(name)));
       }
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // It expires by itself, and the user needs the revert's own error.
     }
   }

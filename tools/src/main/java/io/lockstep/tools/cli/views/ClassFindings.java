@@ -26,7 +26,7 @@ public final class ClassFindings {
       }
       if (disks.machinesWith(DaemonWarnings.ROOM_BYTES_MIN)
           < Math.min(volume.getReplicas(), disks.machinesWith(0))) {
-        full.computeIfAbsent(disks.name(), name -> new ArrayList<>()).add(volume.getName());
+        full.computeIfAbsent(disks.name(), _ -> new ArrayList<>()).add(volume.getName());
       }
       if (!disks.borrowed().isEmpty()) {
         outside.add(outside(disks, cluster));

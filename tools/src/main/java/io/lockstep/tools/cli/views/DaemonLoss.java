@@ -85,7 +85,7 @@ public final class DaemonLoss {
       return finding;
     }
     boolean local = Remedies.on(daemon.getMachine(), status.getLeader()).directory().isPresent();
-    if (local && cost().isEmpty() && !daemon.getGivenUp() && !volumesWith(set -> true).isEmpty()) {
+    if (local && cost().isEmpty() && !daemon.getGivenUp() && !volumesWith(_ -> true).isEmpty()) {
       // Its directory has shown what to do.
       return finding;
     }

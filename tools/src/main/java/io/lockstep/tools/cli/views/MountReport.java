@@ -62,7 +62,7 @@ public record MountReport(String host, long pid, String mountPoint, Activity tol
     Request list = Request.newBuilder().setListActivity(ListActivity.getDefaultInstance()).build();
     try {
       return connection.ask(list, Probe.ANSWER_NS).getListActivity().getRowsMap();
-    } catch (Outcome e) {
+    } catch (Outcome _) {
       // An older master has no such list, and the caller's other findings still count.
       return Map.of();
     }

@@ -49,7 +49,7 @@ public record Remedies(String machine, Optional<ClusterDirectory> directory, Str
       if (local.isPresent() && here(local.get()).machine().equals(machine)) {
         return here(local.get());
       }
-    } catch (UserError e) {
+    } catch (UserError _) {
       // This machine's directory cannot be read: the commands go without it.
     }
     return new Remedies(machine, Optional.empty());

@@ -123,7 +123,7 @@ public final class RepairViews {
               && member.note().isEmpty();
       List<?> key =
           List.of(member.volume(), quiet ? "" : member.name(), member.state(), member.stalled());
-      lines.computeIfAbsent(key, line -> new ArrayList<>()).add(member);
+      lines.computeIfAbsent(key, _ -> new ArrayList<>()).add(member);
     }
     return lines.values();
   }
@@ -148,7 +148,7 @@ public final class RepairViews {
       Finding finding, ClusterStatusReply status, ListMovesReply all, String cluster) {
     return status.getDaemonsList().stream()
         .filter(row -> !row.getAlive() && row.getName().equals(finding.about()))
-        .filter(row -> all.getRepairAfterMs() > 0)
+        .filter(_ -> all.getRepairAfterMs() > 0)
         .findAny()
         .map(row ->
             new DaemonLoss(status, row)

@@ -133,7 +133,7 @@ public record TopView(
     List<ReplicaLine> replicas = new ArrayList<>();
     Map<String, List<HealViews.MemberView>> byDisk = new TreeMap<>();
     for (HealViews.MemberView member : HealViews.view(after.status(), null).members()) {
-      byDisk.computeIfAbsent(member.name(), name -> new ArrayList<>()).add(member);
+      byDisk.computeIfAbsent(member.name(), _ -> new ArrayList<>()).add(member);
       Load load = Span.between(before.of(member), after.of(member)).map(Span::load).orElse(null);
       Heal heal = new Heal(member.healDone(), member.healTotal(), member.healBytes());
       replicas.add(

@@ -133,7 +133,7 @@ public final class VolumeViews {
     Map<String, List<String>> modes = new TreeMap<>();
     for (SetView set : volume.sets()) {
       for (MemberView member : set.members()) {
-        modes.computeIfAbsent(member.name(), name -> new ArrayList<>()).add(member.mode());
+        modes.computeIfAbsent(member.name(), _ -> new ArrayList<>()).add(member.mode());
       }
     }
     Table table = new Table("STORAGE", "REPLICAS", "IN STEP");

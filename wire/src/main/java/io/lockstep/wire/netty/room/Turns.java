@@ -76,7 +76,7 @@ public final class Turns {
         && shares.tryTake(turn.party, turn.bytes)) {
       turn.granted = true;
     } else {
-      waiting.computeIfAbsent(turn.party, party -> new ArrayDeque<>()).add(turn);
+      waiting.computeIfAbsent(turn.party, _ -> new ArrayDeque<>()).add(turn);
     }
   }
 
@@ -96,7 +96,7 @@ public final class Turns {
       shares.giveBack(turn.party, turn.bytes);
     } else {
       waiting.computeIfPresent(
-          turn.party, (party, queue) -> queue.remove(turn) && queue.isEmpty() ? null : queue);
+          turn.party, (_, queue) -> queue.remove(turn) && queue.isEmpty() ? null : queue);
     }
     List<Turn> granted = new ArrayList<>(0);
     for (Turn next = takeNext(); next != null; next = takeNext()) {
