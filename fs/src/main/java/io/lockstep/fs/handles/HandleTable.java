@@ -6,7 +6,6 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Pool;
 import io.lockstep.core.Shares;
-import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.wire.posix.Rights;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,11 +37,16 @@ public final class HandleTable<T> {
   @GuardedBy("places")
   private final Shares<Integer> places;
 
-  public HandleTable(VfsOptions options, Pool pool) {
+  /**
+   * Creates an empty table.
+   *
+   * @param process counts the processes of a mount that outlives them, from 1; 0 = any other mount
+   * @param handlesMax how many handles one uid may have, if the heap bears that
+   */
+  public HandleTable(long process, int handlesMax, Pool pool) {
     this.kind = pool == Pool.OPEN_FILES ? "files" : "directories";
-    this.last = new AtomicLong(options.process() << PROCESS_SHIFT);
-    this.places =
-        Shares.forLoneParty(Math.min(options.handlesMax(), Shares.ofLoneParty(pool.capacity())));
+    this.last = new AtomicLong(process << PROCESS_SHIFT);
+    this.places = Shares.forLoneParty(Math.min(handlesMax, Shares.ofLoneParty(pool.capacity())));
   }
 
   /** Adds a handle that an earlier process of the mount gave, whatever the limit. */

@@ -79,7 +79,7 @@ public final class Files {
     this.behind = behind;
     this.opener = opener;
     this.readOnly = options.readOnly();
-    this.handles = new HandleTable<>(options, Pool.OPEN_FILES);
+    this.handles = new HandleTable<>(options.process(), options.handlesMax(), Pool.OPEN_FILES);
     this.lockOut = new LockOut(contents.lostWrites(), handles, byInode);
   }
 
