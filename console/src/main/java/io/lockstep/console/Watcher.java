@@ -15,7 +15,7 @@ import io.lockstep.tools.cli.views.TopView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.FileNames;
 import io.lockstep.tools.events.EventSource;
-import io.lockstep.tools.process.MountProbe;
+import io.lockstep.tools.mounts.MountProbe;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ListActivity;
 import io.lockstep.wire.message.ListSnapshots;

@@ -5,7 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
-import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.calls.Threads;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

@@ -7,7 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
-import io.lockstep.fs.vfs.MasterPort;
+import io.lockstep.fs.calls.MasterPort;
 import io.lockstep.wire.message.AdvanceMirror;
 import io.lockstep.wire.message.AskSource;
 import io.lockstep.wire.message.GetVolume;

@@ -2,10 +2,10 @@ package io.lockstep.mirror;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.fs.client.MasterSession;
 import io.lockstep.fs.client.MountClient;
 import io.lockstep.fs.client.MountRules;
-import io.lockstep.fs.vfs.Threads;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.wire.message.MirrorOrder;

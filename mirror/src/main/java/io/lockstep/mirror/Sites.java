@@ -1,6 +1,6 @@
 package io.lockstep.mirror;
 
-import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.wire.message.MirrorPosition;
 
 /**

@@ -6,7 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.core.Times;
-import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.calls.Threads;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

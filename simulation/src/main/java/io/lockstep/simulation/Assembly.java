@@ -11,6 +11,7 @@ import io.lockstep.simulation.drills.RestoreCompanion;
 import io.lockstep.simulation.faults.ClassChurn;
 import io.lockstep.simulation.faults.DiskChurn;
 import io.lockstep.simulation.faults.DiskRollbacks;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.faults.FaultRounds;
 import io.lockstep.simulation.faults.FillingDisks;
 import io.lockstep.simulation.faults.ForgetfulDisk;

@@ -1,6 +1,6 @@
 package io.lockstep.simulation;
 
-import io.lockstep.storage.store.InlineLimits;
+import io.lockstep.storage.rows.InlineLimits;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;

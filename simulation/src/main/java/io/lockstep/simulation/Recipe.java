@@ -2,9 +2,10 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
-import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.simulation.cluster.Timing;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.work.ApplicationPool;
 import io.lockstep.simulation.world.Chance;
 import java.util.Collections;

@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.simulation.faults.Fault;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;

@@ -1,7 +1,8 @@
 package io.lockstep.simulation;
 
-import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.work.BurstWork;
 import java.io.PrintStream;
 import java.time.Duration;

@@ -2,6 +2,7 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.Check;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.invariants.DelegationWatch;
 import io.lockstep.simulation.invariants.MoveWatch;
 import io.lockstep.simulation.run.Part;

@@ -1,5 +1,6 @@
 package io.lockstep.simulation;
 
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.work.ApplicationPool;
 import io.lockstep.simulation.world.Chance;
 import java.util.EnumSet;

@@ -2,6 +2,7 @@ package io.lockstep.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.simulation.faults.Fault;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;

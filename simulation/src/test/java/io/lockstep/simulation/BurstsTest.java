@@ -7,6 +7,7 @@ import io.lockstep.simulation.cluster.PlantedSizeRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.explore.SizeVariant;
 import io.lockstep.simulation.faults.AimedFaults.Plot;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.faults.FaultRounds;
 import io.lockstep.simulation.work.BurstWork;
 import java.util.List;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.replication.writes.SizeOwner;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.work.WatchedWork;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;

@@ -2,6 +2,7 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.handover.ShortcutNotes;
+import io.lockstep.simulation.faults.Fault;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;

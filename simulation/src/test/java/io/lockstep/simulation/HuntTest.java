@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.time.Duration;

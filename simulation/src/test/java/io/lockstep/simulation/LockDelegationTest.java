@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.fs.locks.LockDelegationRules;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.wire.message.Request;
 import java.util.EnumSet;
 import java.util.List;

@@ -3,8 +3,9 @@ package io.lockstep.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Member;
-import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;

@@ -4,12 +4,13 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.raft.ReplicatedLog;
+import io.lockstep.metadata.sets.KeeperRules;
 import io.lockstep.simulation.cluster.Variants;
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.simulation.faults.Fault;
+import io.lockstep.storage.rows.RowStore;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.Reply;
@@ -305,7 +306,7 @@ public final class Mutants {
           new ByTest(
               "P3",
               "the master takes a new run of a member for in step",
-              "metadata/src/test/java/io/lockstep/metadata/catalogue/KeeperMutantTest.java",
+              "metadata/src/test/java/io/lockstep/metadata/sets/KeeperMutantTest.java",
               "everyMutantIsKilled"),
           new ByTest(
               "P4",
@@ -335,7 +336,7 @@ public final class Mutants {
           new ByTest(
               "P9",
               "heal begins, and ends, without the barrier; one with pending marks left is in step",
-              "metadata/src/test/java/io/lockstep/metadata/catalogue/KeeperMutantTest.java",
+              "metadata/src/test/java/io/lockstep/metadata/sets/KeeperMutantTest.java",
               "everyMutantIsKilled"),
           new ByTest(
               "P10",

@@ -13,7 +13,7 @@ class OrderlyHuntTest {
         .from(1)
         .assertFind(
             Patch.of(
-                "io.lockstep.metadata.catalogue.ReplicaSetController",
+                "io.lockstep.metadata.sets.ReplicaSetController",
                 "kept ? config.lossEpoch() : epoch",
                 "config.lossEpoch()"));
   }

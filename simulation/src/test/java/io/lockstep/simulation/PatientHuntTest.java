@@ -1,6 +1,7 @@
 package io.lockstep.simulation;
 
 import io.lockstep.core.patch.Patch;
+import io.lockstep.simulation.faults.Fault;
 import org.junit.jupiter.api.Test;
 
 /** Shows that the hunt notices a call that fails where it should wait (I10). */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.simulation.Mutants.ByTest;
 import io.lockstep.simulation.Mutants.Mutant;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import java.io.IOException;
 import java.io.Serializable;
 import java.nio.file.Files;

@@ -2,8 +2,8 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.MissingSets;
-import io.lockstep.metadata.catalogue.RestoreQuorum;
 import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.metadata.sets.RestoreQuorum;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

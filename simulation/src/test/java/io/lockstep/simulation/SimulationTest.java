@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ChildJvm;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.time.LocalDate;
 import java.time.ZoneOffset;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.EnumSet;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.simulation.cluster.Variants;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;

@@ -53,6 +53,7 @@ class ArchitectureTest {
           "io.lockstep.metadata.placement",
           "io.lockstep.metadata.growth",
           "io.lockstep.metadata.history",
+          "io.lockstep.metadata.sets",
           "io.lockstep.metadata.catalogue");
 
   /** The packages of replication. Each may use those before it. */

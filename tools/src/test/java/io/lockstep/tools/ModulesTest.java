@@ -10,7 +10,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
-import io.lockstep.fs.vfs.Contents;
+import io.lockstep.fs.calls.Contents;
 import io.lockstep.tools.fixture.lower.LooksUp;
 import io.lockstep.wire.message.Attributes;
 import java.util.List;
@@ -76,7 +76,15 @@ class ModulesTest {
   static final List<List<String>> ORDERS =
       List.of(
           parts("metadata.server", "context", "sessions", "sets", "snapshots", "names", "space"),
+          List.of("metadata.sets", "metadata.catalogue"),
+          List.of(
+              "storage.files",
+              "storage.rows",
+              "storage.directory",
+              "storage.store",
+              "storage.backups"),
           parts("storage.server", "disk", "relay", "objects", "replicas", "repair"),
+          List.of("tools.mounts", "tools.process", "tools.local", "tools.quickstart"),
           parts("tools.cli", "output", "options", "views", "doctor"),
           parts("simulation", "run", "work", "invariants", "faults", "drills", "large"),
           List.of(
@@ -88,21 +96,6 @@ class ModulesTest {
               "fs.kernel",
               "fs.fuse",
               "fs.client"));
-
-  /** Options and ports that any part may use. They are released, so they keep their package. */
-  private static final Set<String> PORTS =
-      Set.of(
-          "fs.vfs.Contents",
-          "fs.vfs.MasterPort",
-          "fs.vfs.OperationLog",
-          "fs.vfs.Threads",
-          "fs.vfs.VfsOptions",
-          "metadata.server.MasterAgents",
-          "simulation.Cells",
-          "simulation.Fault",
-          "storage.server.DaemonCounters",
-          "storage.server.StorageDaemonOptions",
-          "storage.server.Upkeep");
 
   /** Generated code is most of all code, and no rule is about it. */
   private static final ImportOption NO_MESSAGES = location -> !location.contains("/wire/message/");
@@ -162,11 +155,7 @@ class ModulesTest {
         .dependOnClassesThat(
             DescribedPredicate.describe(
                 "belong to " + later,
-                used -> later.contains(used.getPackageName().replace(ROOT, "")) && !isPort(used)));
-  }
-
-  private static boolean isPort(JavaClass used) {
-    return PORTS.contains(outermost(used).replace(ROOT, ""));
+                used -> later.contains(used.getPackageName().replace(ROOT, ""))));
   }
 
   @Test
@@ -221,7 +210,6 @@ class ModulesTest {
       Set<String> used = uses.computeIfAbsent(user.getPackageName(), name -> new TreeSet<>());
       user.getDirectDependenciesFromSelf().stream()
           .map(dependency -> dependency.getTargetClass().getBaseComponentType())
-          .filter(other -> !isPort(other))
           .map(JavaClass::getPackageName)
           .filter(other -> !other.equals(user.getPackageName()))
           .forEach(used::add);

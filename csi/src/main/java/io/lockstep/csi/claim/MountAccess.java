@@ -7,7 +7,7 @@ import io.grpc.StatusException;
 import io.lockstep.csi.message.VolumeCapability;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.process.MountFlags;
+import io.lockstep.tools.mounts.MountFlags;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -7,7 +7,7 @@ import io.grpc.StatusException;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.mounts.MountPoint;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;

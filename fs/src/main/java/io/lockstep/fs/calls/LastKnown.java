@@ -2,7 +2,6 @@ package io.lockstep.fs.calls;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.vfs.OperationLog;
 import org.jspecify.annotations.Nullable;
 
 /**

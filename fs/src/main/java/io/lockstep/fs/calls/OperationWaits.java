@@ -1,7 +1,6 @@
 package io.lockstep.fs.calls;
 
 import io.lockstep.core.Clock;
-import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.replication.session.Waits;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;

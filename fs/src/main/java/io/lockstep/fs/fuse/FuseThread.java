@@ -2,7 +2,7 @@ package io.lockstep.fs.fuse;
 
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.fs.calls.CallWait;
-import io.lockstep.fs.vfs.OperationLog;
+import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.wire.message.Caller;
 import java.io.IOException;
 import java.nio.ByteBuffer;

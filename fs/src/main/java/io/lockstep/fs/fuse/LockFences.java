@@ -2,9 +2,9 @@ package io.lockstep.fs.fuse;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.OperationLog.Kind;
 import io.lockstep.fs.kernel.ProcessTree;
 import io.lockstep.fs.locks.LockSpec;
-import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.wire.message.LockAction;
 import io.lockstep.wire.message.LockHolder;

@@ -1,7 +1,7 @@
 package io.lockstep.fs.fuse;
 
+import io.lockstep.fs.calls.OperationLog.Kind;
 import io.lockstep.fs.fuse.RequestFrame.Operation;
-import io.lockstep.fs.vfs.OperationLog.Kind;
 
 /**
  * Finds the operation for each request of the kernel.

@@ -3,7 +3,7 @@ package io.lockstep.fs.fuse;
 import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.vfs.OperationLog;
+import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.replication.session.Waits;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;

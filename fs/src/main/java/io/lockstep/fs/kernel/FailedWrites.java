@@ -2,7 +2,7 @@ package io.lockstep.fs.kernel;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.calls.OperationLog.Kind;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;

@@ -1,7 +1,7 @@
 package io.lockstep.fs.kernel;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.wire.message.Attributes;

@@ -1,7 +1,7 @@
 package io.lockstep.fs.kernel;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.calls.OperationLog.Kind;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.BooleanSupplier;

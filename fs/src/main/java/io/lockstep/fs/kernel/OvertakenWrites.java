@@ -2,7 +2,7 @@ package io.lockstep.fs.kernel;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
-import io.lockstep.fs.vfs.OperationLog;
+import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.session.Waits;
 import java.nio.ByteBuffer;

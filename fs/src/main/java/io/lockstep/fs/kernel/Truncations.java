@@ -1,6 +1,6 @@
 package io.lockstep.fs.kernel;
 
-import io.lockstep.fs.vfs.OperationLog;
+import io.lockstep.fs.calls.OperationLog;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;

@@ -1,7 +1,7 @@
 package io.lockstep.fs.kernel;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.calls.OperationLog.Kind;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLongArray;

@@ -3,7 +3,7 @@ package io.lockstep.fs.snapshots;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.vfs.Contents;
+import io.lockstep.fs.calls.Contents;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.segments.PieceReader;

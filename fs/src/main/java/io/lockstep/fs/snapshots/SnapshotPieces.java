@@ -1,8 +1,8 @@
 package io.lockstep.fs.snapshots;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.Contents;
 import io.lockstep.fs.calls.MasterCalls;
-import io.lockstep.fs.vfs.Contents;
 import io.lockstep.replication.segments.PieceReader;
 import io.lockstep.replication.segments.SegmentMap;
 import io.lockstep.wire.message.Attributes;

@@ -74,7 +74,8 @@ public final class Directories {
   Directories(Lookups lookups, VfsOptions options) {
     this.lookups = lookups;
     this.root = options.root();
-    this.handles = new HandleTable<>(options.process(), options.handlesMax(), Pool.OPEN_DIRECTORIES);
+    this.handles =
+        new HandleTable<>(options.process(), options.handlesMax(), Pool.OPEN_DIRECTORIES);
   }
 
   public long open(long inode) throws Outcome {

@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.Contents;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.names.PendingLookup;
 import io.lockstep.wire.message.ReadDirectories;

@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.Contents;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.handles.OpenInodes;
 import io.lockstep.replication.client.FileContent;

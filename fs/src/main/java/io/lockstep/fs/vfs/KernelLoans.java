@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.fs.names.LentNames;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileType;

@@ -3,6 +3,7 @@ package io.lockstep.fs.vfs;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.fs.locks.FileLocks;
 import io.lockstep.fs.locks.LockOperation;
 import io.lockstep.fs.locks.LockSpec;

@@ -2,6 +2,8 @@ package io.lockstep.fs.vfs;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.Contents;
+import io.lockstep.fs.calls.OperationLog;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**

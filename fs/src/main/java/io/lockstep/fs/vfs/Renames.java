@@ -5,6 +5,8 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.Backlog;
+import io.lockstep.fs.calls.Contents;
+import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.replication.client.SyncState;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;

@@ -2,9 +2,9 @@ package io.lockstep.fs.vfs;
 
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.DaemonThreads;
+import io.lockstep.fs.calls.OperationLog.InFlight;
 import io.lockstep.fs.calls.WaitLog;
 import io.lockstep.fs.calls.Waiting;
-import io.lockstep.fs.vfs.OperationLog.InFlight;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadInfo;
 import java.util.ArrayList;

@@ -4,8 +4,8 @@
  * io.lockstep.core.Outcome}.
  *
  * <p>{@link io.lockstep.fs.vfs.Vfs} is the entry point. It asks the master for names and attributes
- * through a {@link io.lockstep.fs.vfs.MasterPort} and leaves the bytes of files to {@link
- * io.lockstep.fs.vfs.Contents}. All calls may come from any thread at the same time. {@link
+ * through a {@link io.lockstep.fs.calls.MasterPort} and leaves the bytes of files to {@link
+ * io.lockstep.fs.calls.Contents}. All calls may come from any thread at the same time. {@link
  * io.lockstep.fs.handles.HandleTable} and {@link io.lockstep.fs.handles.OpenInodes} record what is
  * open. No lock is held while a message is under way.
  *

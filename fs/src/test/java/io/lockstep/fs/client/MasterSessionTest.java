@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
-import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.wire.Payload;

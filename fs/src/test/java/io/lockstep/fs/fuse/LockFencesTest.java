@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
+import io.lockstep.fs.calls.OperationLog.Kind;
 import io.lockstep.fs.locks.LockSpec;
-import io.lockstep.fs.vfs.OperationLog.Kind;
 import io.lockstep.wire.message.LockAction;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

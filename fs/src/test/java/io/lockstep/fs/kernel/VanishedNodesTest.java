@@ -3,7 +3,7 @@ package io.lockstep.fs.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.calls.OperationLog.Kind;
 import org.junit.jupiter.api.Test;
 
 class VanishedNodesTest {

@@ -9,6 +9,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.fs.calls.MasterPort;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.fs.names.CachedEntries;
 import io.lockstep.fs.names.LeasedNames;
 import io.lockstep.fs.names.NameCache;

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
+import io.lockstep.fs.calls.Contents;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.writes.Descriptor;

@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Await;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.fs.vfs.OperationLog.InFlight;
-import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.calls.OperationLog;
+import io.lockstep.fs.calls.OperationLog.InFlight;
+import io.lockstep.fs.calls.OperationLog.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;

@@ -4,11 +4,13 @@ import io.lockstep.core.DecisionTable;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
-import io.lockstep.metadata.catalogue.TrustTable.Copy;
-import io.lockstep.metadata.catalogue.TrustTable.Others;
-import io.lockstep.metadata.catalogue.TrustTable.Stage;
-import io.lockstep.metadata.catalogue.TrustTable.Trust;
-import io.lockstep.metadata.catalogue.TrustTable.Verdict;
+import io.lockstep.metadata.sets.RestorePhase;
+import io.lockstep.metadata.sets.RestoreQuorum;
+import io.lockstep.metadata.sets.TrustTable.Copy;
+import io.lockstep.metadata.sets.TrustTable.Others;
+import io.lockstep.metadata.sets.TrustTable.Stage;
+import io.lockstep.metadata.sets.TrustTable.Trust;
+import io.lockstep.metadata.sets.TrustTable.Verdict;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.LogPosition;
 import io.lockstep.wire.message.ReplicaRow;
@@ -23,8 +25,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Judges the replicas of one set by the {@link TrustTable}, from the set's record and from what the
- * leader hears of each daemon. Immutable.
+ * Judges the replicas of one set by the {@link io.lockstep.metadata.sets.TrustTable}, from the
+ * set's record and from what the leader hears of each daemon. Immutable.
  */
 public record CopyJudge(DecisionTable<Verdict> table, SetRecord set, Function<UUID, Heard> heard) {
   /**

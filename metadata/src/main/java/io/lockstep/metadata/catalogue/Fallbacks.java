@@ -7,6 +7,7 @@ import io.lockstep.core.Phrases;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.Reverting;
+import io.lockstep.metadata.sets.RestorePhase;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.EpochJumps;
 import io.lockstep.wire.Replies;

@@ -12,6 +12,7 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.metadata.namespace.VolumeInodes;
+import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdoptObjects;

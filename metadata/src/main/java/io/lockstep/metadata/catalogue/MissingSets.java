@@ -4,6 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.sets.RestorePhase;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AdoptObjects;
 import io.lockstep.wire.message.Attributes;

@@ -6,6 +6,8 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.sets.PlacementRules;
+import io.lockstep.metadata.sets.RestorePhase;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.Reply;

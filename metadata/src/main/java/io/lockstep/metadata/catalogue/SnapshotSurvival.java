@@ -7,6 +7,8 @@ import io.lockstep.core.Token;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvTransaction;
+import io.lockstep.metadata.sets.RestorePhase;
+import io.lockstep.metadata.sets.RestoreQuorum;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.EpochJumps;
 import io.lockstep.wire.Replies;

@@ -4,7 +4,6 @@
  * package is pure: it reads and changes the store through {@code metadata.kv}, and decides only by
  * its inputs.
  *
- * <p>{@link io.lockstep.metadata.catalogue.MasterState} runs on the log's updater thread; {@link
- * io.lockstep.metadata.catalogue.ReplicaSetController} is confined to the master agent.
+ * <p>{@link io.lockstep.metadata.catalogue.MasterState} runs on the log's updater thread.
  */
 package io.lockstep.metadata.catalogue;

@@ -2,8 +2,8 @@ package io.lockstep.metadata.placement;
 
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
-import io.lockstep.metadata.catalogue.PlacementRules;
-import io.lockstep.metadata.catalogue.PlacementRules.Step;
+import io.lockstep.metadata.sets.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules.Step;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;

@@ -2,7 +2,7 @@ package io.lockstep.metadata.placement;
 
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
-import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;

@@ -2,7 +2,7 @@ package io.lockstep.metadata.placement;
 
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
-import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import io.lockstep.metadata.sets.PlacementRules.Place;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;

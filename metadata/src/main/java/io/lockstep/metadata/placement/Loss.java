@@ -1,7 +1,7 @@
 package io.lockstep.metadata.placement;
 
-import io.lockstep.metadata.catalogue.PlacementRules.Place;
-import io.lockstep.metadata.catalogue.PlacementRules.Retired;
+import io.lockstep.metadata.sets.PlacementRules.Place;
+import io.lockstep.metadata.sets.PlacementRules.Retired;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

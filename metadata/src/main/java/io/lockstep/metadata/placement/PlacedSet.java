@@ -2,7 +2,7 @@ package io.lockstep.metadata.placement;
 
 import io.lockstep.core.DiskClass;
 import io.lockstep.core.SetConfig;
-import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import io.lockstep.metadata.sets.PlacementRules.Place;
 
 /**
  * A replica set with what its volume asks of it. Immutable.

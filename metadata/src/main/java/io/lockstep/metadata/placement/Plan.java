@@ -1,6 +1,6 @@
 package io.lockstep.metadata.placement;
 
-import io.lockstep.metadata.catalogue.PlacementRules.Step;
+import io.lockstep.metadata.sets.PlacementRules.Step;
 import java.util.List;
 import java.util.UUID;
 

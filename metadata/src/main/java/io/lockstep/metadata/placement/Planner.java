@@ -2,9 +2,9 @@ package io.lockstep.metadata.placement;
 
 import io.lockstep.core.Member;
 import io.lockstep.core.coverage.RareBranch;
-import io.lockstep.metadata.catalogue.PlacementRules;
-import io.lockstep.metadata.catalogue.PlacementRules.Place;
-import io.lockstep.metadata.catalogue.PlacementRules.Step;
+import io.lockstep.metadata.sets.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules.Place;
+import io.lockstep.metadata.sets.PlacementRules.Step;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

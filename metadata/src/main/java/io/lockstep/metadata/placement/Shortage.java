@@ -1,6 +1,6 @@
 package io.lockstep.metadata.placement;
 
-import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import io.lockstep.metadata.sets.PlacementRules.Place;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

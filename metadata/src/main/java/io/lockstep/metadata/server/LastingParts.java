@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.lockd.server.Lockd;
-import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -13,6 +12,7 @@ import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.ForeignDaemons;
 import io.lockstep.metadata.server.space.ChangedVolumes;
+import io.lockstep.metadata.sets.KeeperRules;
 import io.lockstep.wire.PeerDirectory;
 import java.util.List;
 import java.util.function.BooleanSupplier;

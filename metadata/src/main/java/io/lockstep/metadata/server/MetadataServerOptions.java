@@ -3,8 +3,8 @@ package io.lockstep.metadata.server;
 import io.lockstep.core.Check;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Times;
-import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.metadata.raft.RaftOptions;
+import io.lockstep.metadata.sets.KeeperTimes;
 import io.lockstep.metadata.store.MasterDirectory;
 import java.nio.file.Path;
 

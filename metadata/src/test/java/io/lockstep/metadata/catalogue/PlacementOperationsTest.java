@@ -8,6 +8,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AddSet;
@@ -190,7 +191,7 @@ class PlacementOperationsTest {
             new Namespace(),
             new PlacementRules() {
               @Override
-              protected boolean outdatesLeaves() {
+              public boolean outdatesLeaves() {
                 return false;
               }
             });

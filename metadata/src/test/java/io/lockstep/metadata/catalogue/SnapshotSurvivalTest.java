@@ -10,6 +10,7 @@ import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
+import io.lockstep.metadata.sets.RestoreQuorum;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.EpochJumps;
 import io.lockstep.wire.message.Attributes;

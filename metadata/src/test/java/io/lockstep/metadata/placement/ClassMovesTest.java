@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;

@@ -4,7 +4,7 @@ import static io.lockstep.metadata.placement.ModelCluster.GIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
-import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
-import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;

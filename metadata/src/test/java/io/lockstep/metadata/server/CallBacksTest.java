@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
-import io.lockstep.metadata.catalogue.KeeperRules;
-import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.KeeperTimes;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ClusterStatus;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Await;
 import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.SystemClock;
-import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.metadata.sets.KeeperTimes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;

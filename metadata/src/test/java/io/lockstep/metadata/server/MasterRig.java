@@ -6,7 +6,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
-import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.metadata.sets.KeeperTimes;
 import io.lockstep.wire.LocalResponder;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;

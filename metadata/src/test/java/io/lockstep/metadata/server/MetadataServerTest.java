@@ -3,8 +3,8 @@ package io.lockstep.metadata.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.metadata.catalogue.KeeperRules;
 import io.lockstep.metadata.raft.GroupCommit;
+import io.lockstep.metadata.sets.KeeperRules;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloseSession;

@@ -33,7 +33,7 @@ public enum EagerLockVariant {
     return rules;
   }
 
-  /** Whether lockd also follows AFR's rules, as in {@code tools.repro.AfrLeaseRules}. */
+  /** Whether lockd also follows AFR's rules, as in {@code repro.AfrLeaseRules}. */
   public boolean isHistoric() {
     return this != LOCKSTEP;
   }

@@ -2,14 +2,14 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Agent;
 import io.lockstep.lockd.server.LockdServer;
-import io.lockstep.metadata.catalogue.KeeperTimes;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.raft.OldLog;
 import io.lockstep.metadata.raft.RaftOptions;
 import io.lockstep.metadata.server.LeaderGate;
-import io.lockstep.metadata.server.MasterAgents;
 import io.lockstep.metadata.server.MetadataServer;
 import io.lockstep.metadata.server.MetadataServerOptions;
+import io.lockstep.metadata.server.context.MasterAgents;
+import io.lockstep.metadata.sets.KeeperTimes;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.PeerDirectory;

@@ -2,9 +2,9 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.fs.client.MasterSession;
 import io.lockstep.fs.client.MountRules;
-import io.lockstep.fs.vfs.Threads;
 import io.lockstep.mirror.MirrorWorker;
 import io.lockstep.mirror.ServiceBudget;
 import io.lockstep.simulation.world.Fibers;

@@ -9,7 +9,7 @@ import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.storage.server.ReplicaRules;
 import io.lockstep.storage.server.StorageAgents;
 import io.lockstep.storage.server.StorageDaemon;
-import io.lockstep.storage.server.StorageDaemonOptions;
+import io.lockstep.storage.server.disk.StorageDaemonOptions;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.identity.Role;
 import java.util.List;

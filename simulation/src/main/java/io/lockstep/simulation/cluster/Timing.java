@@ -1,7 +1,7 @@
 package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Times;
-import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.metadata.sets.KeeperTimes;
 import io.lockstep.replication.session.ReplicationOptions;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;

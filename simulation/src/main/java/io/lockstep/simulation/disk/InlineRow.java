@@ -1,6 +1,6 @@
 package io.lockstep.simulation.disk;
 
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Optional;

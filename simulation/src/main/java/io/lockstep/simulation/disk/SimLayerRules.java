@@ -3,8 +3,8 @@ package io.lockstep.simulation.disk;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Regions;
-import io.lockstep.storage.store.InlineLimits;
-import io.lockstep.storage.store.LayerRules;
+import io.lockstep.storage.rows.InlineLimits;
+import io.lockstep.storage.rows.LayerRules;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -36,33 +36,33 @@ public class SimLayerRules extends LayerRules {
   }
 
   @Override
-  protected int copiedBlocksMax() {
+  public int copiedBlocksMax() {
     return copiedBlocksMax;
   }
 
   @Override
-  protected int savedReadsMin() {
+  public int savedReadsMin() {
     return compactsEagerly ? 1 : super.savedReadsMin();
   }
 
   @Override
-  protected InlineLimits inlineLimits() {
+  public InlineLimits inlineLimits() {
     return inlineLimits;
   }
 
   /** Both ways of copying occur. */
   @Override
-  protected boolean sharesRows(long sizeBytes) {
+  public boolean sharesRows(long sizeBytes) {
     return sizeBytes % 3 != 0;
   }
 
   @Override
-  protected long freedAtOnceBytesMax() {
+  public long freedAtOnceBytesMax() {
     return 2 * Limits.BLOCK_BYTES;
   }
 
   @Override
-  protected void free(Path file, List<Range> ranges) {
+  public void free(Path file, List<Range> ranges) {
     SimFileSystem system = (SimFileSystem) file.getFileSystem();
     system.disk().onOperation();
     if (system.node((SimPath) file) instanceof SimFile found) {
@@ -71,23 +71,23 @@ public class SimLayerRules extends LayerRules {
   }
 
   @Override
-  protected boolean isCached(Path file, Range bytes) {
+  public boolean isCached(Path file, Range bytes) {
     return !(((SimFileSystem) file.getFileSystem()).node(file) instanceof SimFile found
         && found.hasBadSector(bytes));
   }
 
   @Override
-  protected boolean findsAtOnce(Path file, Range bytes) {
+  public boolean findsAtOnce(Path file, Range bytes) {
     return ((SimFileSystem) file.getFileSystem()).disk().cache().finds(isCached(file, bytes));
   }
 
   @Override
-  protected boolean readsAtOnce(Path file) {
+  public boolean readsAtOnce(Path file) {
     return ((SimFileSystem) file.getFileSystem()).disk().cache().isUsed();
   }
 
   @Override
-  protected void dropCleanPages(Path file, Regions regions) {
+  public void dropCleanPages(Path file, Regions regions) {
     if (((SimFileSystem) file.getFileSystem()).node(file) instanceof SimFile found) {
       found.dropCleanPages(regions.ranges());
     }

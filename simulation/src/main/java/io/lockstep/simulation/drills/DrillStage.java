@@ -3,7 +3,7 @@ package io.lockstep.simulation.drills;
 import io.lockstep.core.Check;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Deletions;
-import io.lockstep.simulation.Fault;
+import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.faults.FaultRounds;
 import io.lockstep.simulation.faults.ReplicaChurn;
 import io.lockstep.simulation.invariants.Convergence;

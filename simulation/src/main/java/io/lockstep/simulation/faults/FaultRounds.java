@@ -1,6 +1,5 @@
 package io.lockstep.simulation.faults;
 
-import io.lockstep.simulation.Fault;
 import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
 import io.lockstep.simulation.work.ApplicationPool;

@@ -1,7 +1,6 @@
 package io.lockstep.simulation.faults;
 
 import io.lockstep.core.SetConfig;
-import io.lockstep.simulation.Fault;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNode;

@@ -1,6 +1,5 @@
 package io.lockstep.simulation.faults;
 
-import io.lockstep.simulation.Fault;
 import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.run.Part;

@@ -11,7 +11,7 @@ import io.lockstep.simulation.invariants.MarkRows;
 import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
 import io.lockstep.simulation.work.AgedFile;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.message.FindSegments;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;

@@ -9,7 +9,7 @@ import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.disk.InlineRow;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.storage.marks.ObjectMarks;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -3,7 +3,7 @@ package io.lockstep.simulation.invariants;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.disk.InlineRow;
 import io.lockstep.storage.marks.ObjectMarks;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.Optional;

@@ -14,7 +14,7 @@ import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
 import io.lockstep.simulation.world.VirtualTime;
 import io.lockstep.storage.marks.ObjectMarks;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.PeerIdentity;

@@ -4,7 +4,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.storage.marks.MarksFormat;
 import io.lockstep.storage.marks.ObjectMarks;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Optional;

@@ -2,7 +2,7 @@ package io.lockstep.simulation.invariants;
 
 import io.lockstep.core.Member;
 import io.lockstep.simulation.cluster.StorageNode;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.PullObject;

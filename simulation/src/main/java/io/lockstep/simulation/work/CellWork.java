@@ -4,7 +4,6 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.simulation.Cells;
 import io.lockstep.simulation.check.FileChange.Promise;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.SnapshotImage;

@@ -4,7 +4,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.calls.CallWait;
-import io.lockstep.fs.vfs.OperationLog;
+import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.fs.vfs.Vfs;
 import java.util.EnumSet;
 import java.util.Random;

@@ -7,7 +7,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.backup.Restore;
 import io.lockstep.metadata.catalogue.LastChanges;
-import io.lockstep.storage.store.BackupFile;
+import io.lockstep.storage.backups.BackupFile;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AutomaticBackupsRow;
 import io.lockstep.wire.message.CloneSnapshot;
@@ -162,7 +162,7 @@ class AutomaticBackupsTest {
 
   @Test
   void skippingTheSyncIsCaught() {
-    Patch.of("io.lockstep.storage.store.BackupDirectory", "file.force(true);", "")
+    Patch.of("io.lockstep.storage.backups.BackupDirectory", "file.force(true);", "")
         .assertCaughtBy(() -> new AutomaticBackupsTest().backupSurvivesAPowerCutOnceItIsReported());
   }
 

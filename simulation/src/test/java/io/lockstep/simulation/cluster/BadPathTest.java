@@ -55,7 +55,7 @@ class BadPathTest {
             "nowNs - beganNs < UNHEARD_NS",
             "false"),
         Patch.of("io.lockstep.metadata.server.sessions.Sessions", "other.machine.isEmpty() ||", ""),
-        Patch.of("io.lockstep.metadata.catalogue.BadPaths", "machine.isEmpty() ?", "false ?"));
+        Patch.of("io.lockstep.metadata.sets.BadPaths", "machine.isEmpty() ?", "false ?"));
   }
 
   @ParameterizedTest

@@ -6,9 +6,9 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.storage.store.DamageNote;
-import io.lockstep.storage.store.DamagedDatabase;
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.rows.DamageNote;
+import io.lockstep.storage.rows.DamagedDatabase;
+import io.lockstep.storage.rows.RowStore;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CreateVolume;
 import io.lockstep.wire.message.Request;
@@ -340,7 +340,7 @@ class DamagedDatabaseTest {
   @Test
   void endingTheRunOfALastCopyIsCaught() {
     Patch.of(
-            "io.lockstep.metadata.catalogue.TrustTable",
+            "io.lockstep.metadata.sets.TrustTable",
             "damaged,failing closed,open * none,heard,whole WAIT",
             "damaged closed,open * none,heard,whole WAIT\n"
                 + "          failing closed,open * none,heard,whole QUARANTINE")

@@ -9,12 +9,12 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.simulation.disk.InlineRow;
 import io.lockstep.simulation.disk.SimLayerRules;
+import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
-import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ObjectContext;
@@ -66,7 +66,7 @@ class FailedSyncTest {
         blocks ->
             new SimLayerRules(blocks) {
               @Override
-              protected void dropCleanPages(Path file, Regions regions) {}
+              public void dropCleanPages(Path file, Regions regions) {}
             };
     assertThat(contentAfterPowerLoss(SmallFiles.IN_FILES, mutant)).isEqualTo("old");
   }

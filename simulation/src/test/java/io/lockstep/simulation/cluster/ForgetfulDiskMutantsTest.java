@@ -19,7 +19,7 @@ class ForgetfulDiskMutantsTest {
         "storage.server.repair.HealRunner",
         "afterTally(this::report, code -> run(healer.onReported(code)))",
         "report()"),
-    COUNTS_UNJUDGED("storage.store.BatchTally", "if (!counting)", "if (false)"),
+    COUNTS_UNJUDGED("storage.rows.BatchTally", "if (!counting)", "if (false)"),
     TAKES_LATE_ANSWER(
         "metadata.server.context.MasterContext", "new StampTable(rows).isLate(tally)", "false"),
     CLEARS_AFTER_LATE_TALLY("replication.writes.Refresher", "&& !reply.getLateTally()", ""),

@@ -79,7 +79,7 @@ class FormerMemberRepairTest implements AutoCloseable {
   void recordThatOutlivesItsReplicaIsCaught() {
     assertThat(
             Patch.of(
-                    "io.lockstep.storage.store.ReplicaDb",
+                    "io.lockstep.storage.rows.ReplicaDb",
                     "batch.rows().deleteRange(DbKeys.ofSet(kind, set),",
                     "if (kind != DbKeys.REPAIRING) batch.rows().deleteRange(DbKeys.ofSet(kind, set),")
                 .assertCaughtBy(() -> {

@@ -7,7 +7,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealRules;
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.rows.RowStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

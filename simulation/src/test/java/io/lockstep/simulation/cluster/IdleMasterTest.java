@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.management.ThreadMXBean;
 import io.lockstep.core.Build;
 import io.lockstep.core.MemberMode;
-import io.lockstep.metadata.catalogue.KeeperTimes;
+import io.lockstep.metadata.sets.KeeperTimes;
 import io.lockstep.simulation.Mutants;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.Convert;

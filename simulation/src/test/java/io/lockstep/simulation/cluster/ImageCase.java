@@ -12,7 +12,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.simulation.disk.InlineRow;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.message.Caller;

@@ -18,11 +18,10 @@ class OldDiskMutantsTest {
     KEEPS_POSITION_OF_HEAL("storage.server.ReplicaKeeper", "compared(set) != 0", "false"),
     KEEPS_DELETED_OBJECTS(
         "storage.heal.Healer", "ListOwn(sweep, cursor, listsAll)", "ListOwn(sweep, cursor, false)"),
-    NEEDS_NO_SOURCE(
-        "metadata.catalogue.TrustTable", "!accepted rw none WAIT", "!accepted rw none HEAL"),
+    NEEDS_NO_SOURCE("metadata.sets.TrustTable", "!accepted rw none WAIT", "!accepted rw none HEAL"),
     OVERWRITES_UNKNOWN_COPY("metadata.catalogue.CopyJudge", "mayHaveForked ||", ""),
     OVERWRITES_LATE_REPLICA(
-        "metadata.catalogue.TrustTable", "newer * !rw * QUARANTINE", "newer * !rw * KEEP"),
+        "metadata.sets.TrustTable", "newer * !rw * QUARANTINE", "newer * !rw * KEEP"),
     CHOOSES_A_HISTORY("metadata.server.sets.RestoredSets", "forks.needsChoice(set)", "false"),
     IGNORES_FORKED_NAMES("metadata.server.sets.Forks", "hasRival(choice, ofNames)", "false"),
     OVERWRITES_LATE_HISTORY("metadata.catalogue.Lineage", "&& !haveForked(one, other)", ""),

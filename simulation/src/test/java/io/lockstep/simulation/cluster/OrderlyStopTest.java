@@ -6,7 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.SimDisk;
-import io.lockstep.storage.store.OrderlyRuns;
+import io.lockstep.storage.directory.OrderlyRuns;
 import org.junit.jupiter.api.Test;
 
 /** A set whose members have stopped in order loses nothing, and no other set says so (P3). */
@@ -250,7 +250,7 @@ class OrderlyStopTest {
   @Test
   void believingOneMemberIsCaught() {
     Patch.of(
-            "io.lockstep.metadata.catalogue.ReplicaSetController",
+            "io.lockstep.metadata.sets.ReplicaSetController",
             "allMatch(stoppedInOrder)",
             "anyMatch(stoppedInOrder)")
         .assertCaughtBy(() -> new OrderlyStopTest().crashOfOneMemberIsALoss());
@@ -259,7 +259,7 @@ class OrderlyStopTest {
   @Test
   void forgettingALossIsCaught() {
     Patch.of(
-            "io.lockstep.metadata.catalogue.ReplicaSetController",
+            "io.lockstep.metadata.sets.ReplicaSetController",
             "kept ? config.lossEpoch()",
             "kept ? 0")
         .assertCaughtBy(() -> new OrderlyStopTest().lossIsNotHiddenByALaterOrderlyStop());

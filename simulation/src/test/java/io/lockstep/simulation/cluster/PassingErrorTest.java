@@ -162,7 +162,7 @@ class PassingErrorTest {
   @Test
   void reopeningThatTellsOfNoLossIsCaught() {
     Patch.of(
-            "io.lockstep.metadata.catalogue.ReplicaSetController",
+            "io.lockstep.metadata.sets.ReplicaSetController",
             "epoch + 1, epoch + 1, reason",
             "epoch + 1, config.lossEpoch(), reason")
         .assertCaughtBy(() -> new PassingErrorTest().writeThatAFailedPostOpMayHaveLostIsReported());

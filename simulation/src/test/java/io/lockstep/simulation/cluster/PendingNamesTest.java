@@ -6,7 +6,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Vfs;
-import io.lockstep.metadata.catalogue.KeeperRules;
+import io.lockstep.metadata.sets.KeeperRules;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

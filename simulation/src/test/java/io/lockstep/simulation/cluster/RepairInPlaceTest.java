@@ -13,8 +13,8 @@ import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.simulation.world.SimNetwork.Stall;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
+import io.lockstep.storage.rows.InlineLimits;
 import io.lockstep.storage.server.disk.OtherCopies;
-import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
@@ -113,7 +113,7 @@ class RepairInPlaceTest {
         blocks ->
             new SimLayerRules(blocks, InlineLimits.PRODUCTION) {
               @Override
-              protected boolean rewritesUnmappedEnd() {
+              public boolean rewritesUnmappedEnd() {
                 return false;
               }
             };

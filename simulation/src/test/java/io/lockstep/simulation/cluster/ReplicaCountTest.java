@@ -8,9 +8,9 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.metadata.catalogue.KeeperRules;
-import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.catalogue.Restoring;
+import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
@@ -96,7 +96,7 @@ class ReplicaCountTest {
   private static PlacementRules raising(boolean raises) {
     return new PlacementRules() {
       @Override
-      protected boolean raisesMinimum(int inStep, int replicas) {
+      public boolean raisesMinimum(int inStep, int replicas) {
         return raises;
       }
     };
@@ -170,7 +170,7 @@ class ReplicaCountTest {
     rules =
         new PlacementRules() {
           @Override
-          protected boolean keepsReplicasAfterRestore() {
+          public boolean keepsReplicasAfterRestore() {
             return false;
           }
         };

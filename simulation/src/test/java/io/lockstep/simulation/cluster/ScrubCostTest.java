@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
 import io.lockstep.storage.server.StorageReport;
-import io.lockstep.storage.server.Upkeep;
+import io.lockstep.storage.server.disk.Upkeep;
 import io.lockstep.storage.server.repair.Scrubber;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CreateVolume;

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.simulation.disk.SimDisk;
+import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
-import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScrubReplicas;
 import java.io.IOException;

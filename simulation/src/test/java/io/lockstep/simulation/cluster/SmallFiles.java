@@ -3,7 +3,7 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.simulation.disk.Damage;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 
 /** The two places for the bytes of a small file that was synced a moment ago (P35). */
 enum SmallFiles {

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.store.BufferPool;
-import io.lockstep.storage.store.LayerRules;
+import io.lockstep.storage.files.BufferPool;
+import io.lockstep.storage.rows.LayerRules;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -103,7 +103,7 @@ class LayersFuzzTest {
     return List.of(
         new Mutant(7) {
           @Override
-          protected boolean storesSumsBeforeLending() {
+          public boolean storesSumsBeforeLending() {
             return false;
           }
         },
@@ -121,49 +121,49 @@ class LayersFuzzTest {
         },
         new Mutant(11) {
           @Override
-          protected boolean freezesOnlySynced() {
+          public boolean freezesOnlySynced() {
             return false;
           }
         },
         new Mutant(27) {
           @Override
-          protected boolean syncsMap() {
+          public boolean syncsMap() {
             return false;
           }
         },
         new Mutant(77) {
           @Override
-          protected boolean fitsMapToHead() {
+          public boolean fitsMapToHead() {
             return false;
           }
         },
         new Mutant(5) {
           @Override
-          protected boolean finishesFreeze() {
+          public boolean finishesFreeze() {
             return false;
           }
         },
         new Mutant(1) {
           @Override
-          protected boolean waitsForLoans() {
+          public boolean waitsForLoans() {
             return false;
           }
         },
         new Mutant(149) {
           @Override
-          protected boolean syncsLinks() {
+          public boolean syncsLinks() {
             return false;
           }
         },
         new Mutant(21) {
           @Override
-          protected boolean sparesLinked() {
+          public boolean sparesLinked() {
             return false;
           }
         },
         new Mutant(231) {
           @Override
-          protected boolean syncsBeforeFreeing() {
+          public boolean syncsBeforeFreeing() {
             return false;
           }
         });

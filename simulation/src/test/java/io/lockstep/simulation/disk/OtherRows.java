@@ -1,7 +1,7 @@
 package io.lockstep.simulation.disk;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.rows.RowStore;
 import java.io.IOException;
 
 /**

@@ -1,10 +1,10 @@
 package io.lockstep.simulation.disk;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.store.Family;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.store.GrowingLayer;
 import io.lockstep.storage.store.Layers;
-import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.Relocation;
 import io.lockstep.storage.store.Scatter;

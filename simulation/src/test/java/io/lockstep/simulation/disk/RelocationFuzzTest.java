@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.storage.store.BufferPool;
+import io.lockstep.storage.files.BufferPool;
+import io.lockstep.storage.rows.InlineLimits;
 import io.lockstep.storage.store.GrowingLayer;
-import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Relocation;
 import java.io.IOException;

@@ -2,8 +2,8 @@ package io.lockstep.simulation.disk;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.lockstep.storage.store.RocksRows;
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.rows.RocksRows;
+import io.lockstep.storage.rows.RowStore;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

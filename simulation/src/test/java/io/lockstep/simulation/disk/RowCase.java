@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.rows.RowStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;

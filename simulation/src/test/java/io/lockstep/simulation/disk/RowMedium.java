@@ -1,6 +1,6 @@
 package io.lockstep.simulation.disk;
 
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.rows.RowStore;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Random;

@@ -2,7 +2,7 @@ package io.lockstep.simulation.disk;
 
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.VirtualTime;
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.rows.RowStore;
 import java.io.IOException;
 import java.util.Random;
 

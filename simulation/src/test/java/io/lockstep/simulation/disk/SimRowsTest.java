@@ -3,7 +3,7 @@ package io.lockstep.simulation.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.store.RowStore;
+import io.lockstep.storage.rows.RowStore;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;

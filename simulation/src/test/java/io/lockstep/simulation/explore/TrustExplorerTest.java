@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.DecisionTable;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.metadata.catalogue.TrustTable;
-import io.lockstep.metadata.catalogue.TrustTable.Verdict;
+import io.lockstep.metadata.sets.TrustTable;
+import io.lockstep.metadata.sets.TrustTable.Verdict;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

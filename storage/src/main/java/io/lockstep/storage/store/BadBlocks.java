@@ -2,6 +2,8 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
+import io.lockstep.storage.files.FilePart;
+import io.lockstep.storage.files.PageCache;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;

@@ -2,7 +2,16 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
-import io.lockstep.storage.store.MapFormat.Header;
+import io.lockstep.storage.rows.Checksummed;
+import io.lockstep.storage.rows.DbBatch;
+import io.lockstep.storage.rows.DbKeys;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.LostLayer;
+import io.lockstep.storage.rows.MapFormat;
+import io.lockstep.storage.rows.MapFormat.Header;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ReplicaDb;
+import io.lockstep.storage.rows.RowStore;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

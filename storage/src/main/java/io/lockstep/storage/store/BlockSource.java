@@ -1,5 +1,6 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.storage.files.ObjectBytes;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 

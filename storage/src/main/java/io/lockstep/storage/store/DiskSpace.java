@@ -5,6 +5,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Room;
+import io.lockstep.storage.files.BtrfsSpace;
+import io.lockstep.storage.files.InodeSpace;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -131,7 +133,7 @@ public final class DiskSpace {
   }
 
   /** The same, but negative by as much as the reserve lacks. */
-  long spareBytes(long nowNs) throws IOException {
+  public long spareBytes(long nowNs) throws IOException {
     return free(0, nowNs) - reserveBytes;
   }
 

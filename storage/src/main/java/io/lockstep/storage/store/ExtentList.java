@@ -2,6 +2,8 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.IoReason;
+import io.lockstep.storage.directory.ReplicaDirectory;
+import io.lockstep.storage.rows.ObjectKey;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -5,6 +5,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.marks.Regions;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.store.BlockMap.Run;
 import java.io.IOException;
 import java.nio.ByteBuffer;

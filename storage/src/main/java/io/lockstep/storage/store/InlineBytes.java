@@ -1,5 +1,7 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.storage.files.ObjectBytes;
+import io.lockstep.storage.rows.ObjectKey;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

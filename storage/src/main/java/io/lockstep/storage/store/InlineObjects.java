@@ -3,6 +3,8 @@ package io.lockstep.storage.store;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.rows.DbBatch;
+import io.lockstep.storage.rows.ObjectKey;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,6 +2,14 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Clock;
 import io.lockstep.core.Outcome;
+import io.lockstep.storage.directory.ReplicaDirectory;
+import io.lockstep.storage.rows.Checksummed;
+import io.lockstep.storage.rows.DbBatch;
+import io.lockstep.storage.rows.DbKeys;
+import io.lockstep.storage.rows.InlineLimits;
+import io.lockstep.storage.rows.LostLayer;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ReplicaDb;
 import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,6 +1,9 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.Limits;
+import io.lockstep.storage.files.ObjectBytes;
+import io.lockstep.storage.files.ObjectFile;
+import io.lockstep.storage.rows.LostLayer;
 import io.lockstep.storage.store.BlockMap.Run;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,6 +1,7 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.Limits;
+import io.lockstep.storage.files.Holes;
 import io.lockstep.storage.store.BlockMap.Run;
 import java.io.IOException;
 import java.nio.file.Files;

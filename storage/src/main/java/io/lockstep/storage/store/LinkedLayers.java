@@ -1,6 +1,7 @@
 package io.lockstep.storage.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.lockstep.storage.rows.Family;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

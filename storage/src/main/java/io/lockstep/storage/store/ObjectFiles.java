@@ -2,6 +2,8 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
+import io.lockstep.storage.files.FilePart;
+import io.lockstep.storage.rows.LostLayer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

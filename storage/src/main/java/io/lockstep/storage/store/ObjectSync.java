@@ -1,6 +1,8 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.DurableFiles;
+import io.lockstep.storage.files.ObjectFile;
+import io.lockstep.storage.rows.ReplicaDb;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;

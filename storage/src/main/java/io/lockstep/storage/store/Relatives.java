@@ -1,6 +1,10 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.LostLayer;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ReplicaDb;
 import io.lockstep.storage.store.BlockMap.Run;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -4,6 +4,8 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.RangeSet;
+import io.lockstep.storage.files.Holes;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.store.BlockMap.Run;
 import io.lockstep.wire.Payload;
 import java.io.IOException;

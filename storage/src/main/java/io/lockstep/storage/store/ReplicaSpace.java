@@ -1,7 +1,10 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -2,6 +2,9 @@ package io.lockstep.storage.store;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.MapFormat;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.store.BlockMap.Run;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -6,10 +6,17 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
+import io.lockstep.storage.files.BadSector;
+import io.lockstep.storage.files.BufferPool;
+import io.lockstep.storage.files.ObjectBytes;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.repair.CopyState;
 import io.lockstep.storage.repair.Repair;
+import io.lockstep.storage.rows.DbBatch;
+import io.lockstep.storage.rows.LostLayer;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ReplicaDb;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -468,7 +475,10 @@ public final class StoredObject {
     return reservation;
   }
 
-  /** The next data, or hole, from {@code offset} on; {@link Holes#NONE} if no data follows. */
+  /**
+   * The next data, or hole, from {@code offset} on; {@link io.lockstep.storage.files.Holes#NONE} if
+   * no data follows.
+   */
   public long seek(long offset, boolean hole) throws Outcome {
     checkReadable();
     return backing.seek(offset, hole);

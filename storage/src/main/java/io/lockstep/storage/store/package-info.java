@@ -1,28 +1,9 @@
 /**
- * The disk of a storage daemon: identity and lock of its data directory, the directories of
- * replicas, objects in files with a checksum per block, and marks, registry, checksums and block
- * maps in RocksDB. A new small object may spend its first seconds there, too.
+ * The objects of a storage daemon: their bytes in files and layers, with a checksum for each block.
+ * A new small object may spend its first seconds in the database. This package builds on {@code
+ * storage.files}, {@code storage.rows} and {@code storage.directory}.
  *
  * <p>{@link io.lockstep.storage.store.StoredObject} and {@link
- * io.lockstep.storage.store.ObjectTable} are confined to the disk agent of the object; {@link
- * io.lockstep.storage.store.ReplicaDb} may be used by all threads.
- *
- * <pre>
- * DIR/identity               kind, version, cluster, daemon
- * DIR/incarnation            kind, version, number of starts
- * DIR/stamp                  how new the directory is: see StampFile
- * DIR/revoked                the certificates that the daemon refuses: see RevocationFile
- * DIR/lock                   held while the daemon runs
- * DIR/db/                    RocksDB
- * DIR/db/SYNCED              kind, version, how many changes RocksDB has synced at least
- * DIR/db/DAMAGED             what an earlier run has found: see DamageNote
- * DIR/replicas/SET/replica   kind, version, set, volume, daemon
- * DIR/replicas/SET/objects/XX/INODE.0      bytes of the head layer; XX = last byte of INODE
- * DIR/replicas/SET/layers/FAMILY/LAYER     a former head, whose blocks several objects may share;
- *                                          the replica of a clone has hard links to such files
- * DIR/replicas/.gone-NAME    a replica or a large file that is being deleted
- * DIR/metadata-backups/      the master's automatic backups: see BackupDirectory
- * DIR/quarantine/            what a scan or verify removed, each with a file that says why
- * </pre>
+ * io.lockstep.storage.store.ObjectTable} are confined to the disk agent of the object.
  */
 package io.lockstep.storage.store;

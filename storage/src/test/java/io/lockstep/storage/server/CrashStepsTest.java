@@ -4,10 +4,10 @@ import static io.lockstep.storage.server.TestCluster.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.MemberMode;
+import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.registry.ReplicaRecord;
 import io.lockstep.storage.registry.ReplicaState;
-import io.lockstep.storage.store.ReplicaDb;
-import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.storage.rows.ReplicaDb;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.Request;

@@ -4,8 +4,8 @@ import static io.lockstep.storage.server.TestCluster.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Await;
+import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.server.TestCluster.Answer;
-import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.EnsureReplica;

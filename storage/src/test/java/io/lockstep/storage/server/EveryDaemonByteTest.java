@@ -10,9 +10,9 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Injury;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.store.LayerRules;
-import io.lockstep.storage.store.StampFile;
-import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.storage.directory.StampFile;
+import io.lockstep.storage.directory.StorageDirectory;
+import io.lockstep.storage.rows.LayerRules;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.ListQuarantine;
@@ -87,7 +87,7 @@ class EveryDaemonByteTest extends StorageCase {
     LayerRules sharesAll =
         new LayerRules() {
           @Override
-          protected int copiedBlocksMax() {
+          public int copiedBlocksMax() {
             return 0;
           }
         };

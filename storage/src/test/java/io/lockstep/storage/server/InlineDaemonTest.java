@@ -10,9 +10,9 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.storage.store.InlineLimits;
-import io.lockstep.storage.store.LayerRules;
-import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.storage.directory.ReplicaDirectory;
+import io.lockstep.storage.rows.InlineLimits;
+import io.lockstep.storage.rows.LayerRules;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.message.DeleteReplica;
 import io.lockstep.wire.message.Durability;
@@ -31,7 +31,7 @@ class InlineDaemonTest extends StorageCase {
   private static LayerRules rowsLive(long lifeNs) {
     return new LayerRules() {
       @Override
-      protected InlineLimits inlineLimits() {
+      public InlineLimits inlineLimits() {
         return new InlineLimits(16 << 10, 1 << 20, 8, lifeNs);
       }
     };

@@ -4,10 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Await;
 import io.lockstep.core.MemberMode;
+import io.lockstep.storage.directory.ReplicaDirectory;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.server.disk.Upkeep;
 import io.lockstep.storage.server.replicas.Census;
 import io.lockstep.storage.store.GeneratedReplica;
-import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScrubReplicas;
 import io.lockstep.wire.message.ScrubRow;

@@ -10,8 +10,8 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
-import io.lockstep.storage.store.LayerRules;
-import io.lockstep.storage.store.ReplicaDirectory;
+import io.lockstep.storage.directory.ReplicaDirectory;
+import io.lockstep.storage.rows.LayerRules;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -124,7 +124,7 @@ class SharedBlocksTest extends StorageCase {
     LayerRules watching =
         new LayerRules() {
           @Override
-          protected void free(Path file, List<Range> ranges) {
+          public void free(Path file, List<Range> ranges) {
             if (ranges.contains(overwritten)) {
               freed.complete(file);
             }

@@ -5,6 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.patch.Patch;
+import io.lockstep.storage.rows.Checksummed;
+import io.lockstep.storage.rows.DbBatch;
+import io.lockstep.storage.rows.InlineLimits;
+import io.lockstep.storage.rows.LostLayer;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ReplicaDb;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -8,11 +8,22 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
+import io.lockstep.storage.directory.ReplicaDirectory;
+import io.lockstep.storage.files.BufferPool;
+import io.lockstep.storage.files.Holes;
 import io.lockstep.storage.marks.Copy;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
-import io.lockstep.storage.store.MapFormat.Header;
+import io.lockstep.storage.rows.DbBatch;
+import io.lockstep.storage.rows.DbKeys;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.LayerRules;
+import io.lockstep.storage.rows.Loans;
+import io.lockstep.storage.rows.LostLayer;
+import io.lockstep.storage.rows.MapFormat.Header;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ReplicaDb;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -58,7 +69,7 @@ class LayersTest {
             directories,
             new LayerRules() {
               @Override
-              protected long freedAtOnceBytesMax() {
+              public long freedAtOnceBytesMax() {
                 return freedAtOnce;
               }
             });
@@ -522,7 +533,7 @@ class LayersTest {
     LayerRules neverSyncs =
         new LayerRules() {
           @Override
-          protected boolean syncsBeforeFreeing() {
+          public boolean syncsBeforeFreeing() {
             throw new AssertionError("the sweep syncs");
           }
         };

@@ -2,6 +2,7 @@ package io.lockstep.storage.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.storage.rows.Loans;
 import org.junit.jupiter.api.Test;
 
 class LinkingLoansTest {

@@ -15,7 +15,7 @@ import io.lockstep.system.rig.Operator;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import java.nio.file.Files;

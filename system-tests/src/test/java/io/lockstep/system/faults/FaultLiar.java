@@ -4,9 +4,9 @@ import static io.lockstep.fs.fuse.Posix.C;
 import static io.lockstep.fs.fuse.Posix.check;
 
 import io.lockstep.fs.fuse.Posix;
-import io.lockstep.simulation.Cells;
 import io.lockstep.simulation.check.FileChange.Promise;
 import io.lockstep.simulation.check.History;
+import io.lockstep.simulation.work.Cells;
 import java.nio.ByteBuffer;
 
 /**

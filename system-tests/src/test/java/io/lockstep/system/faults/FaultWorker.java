@@ -4,11 +4,11 @@ import static io.lockstep.fs.fuse.Posix.C;
 import static io.lockstep.fs.fuse.Posix.check;
 
 import io.lockstep.fs.fuse.Posix;
-import io.lockstep.simulation.Cells;
 import io.lockstep.simulation.check.AppendHistory;
 import io.lockstep.simulation.check.FileChange.Promise;
 import io.lockstep.simulation.check.History;
 import io.lockstep.simulation.check.NameHistory.Result;
+import io.lockstep.simulation.work.Cells;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Arrays;

@@ -43,8 +43,7 @@ class DyingThreadIT {
     try (TestCluster cluster = TestCluster.start("dying-daemon", 0)) {
       String role = TestCluster.storage(1);
       String sync = "void sync() {";
-      cluster.plant(
-          role, Patch.of("io.lockstep.storage.store.SyncedSequence", sync, sync + THROWS));
+      cluster.plant(role, Patch.of("io.lockstep.storage.rows.SyncedSequence", sync, sync + THROWS));
       cluster.startStorage(1);
       assertEnds(cluster, role, "storage-db");
     }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
-import io.lockstep.storage.store.BackupFile;
+import io.lockstep.storage.backups.BackupFile;
 import io.lockstep.system.rig.Machines;
 import io.lockstep.system.rig.Operator;
 import java.time.Instant;

@@ -15,7 +15,7 @@ import io.lockstep.system.rig.KeptMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.mounts.MountPoint;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

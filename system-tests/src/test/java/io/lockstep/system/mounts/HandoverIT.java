@@ -13,7 +13,7 @@ import io.lockstep.system.rig.ClusterCase;
 import io.lockstep.system.rig.KeptMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
-import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.mounts.MountPoint;
 import io.lockstep.tools.records.ProcessIdentity;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

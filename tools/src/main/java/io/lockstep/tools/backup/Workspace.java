@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.lockstep.core.DirectoryLock;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.mounts.MountPoint;
 import io.lockstep.tools.process.PrivateDirectory;
 import java.io.IOException;
 import java.nio.file.Files;

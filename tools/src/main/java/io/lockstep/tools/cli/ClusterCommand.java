@@ -22,7 +22,7 @@ import io.lockstep.tools.cli.views.MountViews.MountView;
 import io.lockstep.tools.cli.views.VolumeViews;
 import io.lockstep.tools.cli.views.ZoneSafety;
 import io.lockstep.tools.cluster.AdminConnection;
-import io.lockstep.tools.process.MountProbe;
+import io.lockstep.tools.mounts.MountProbe;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.ForeignDaemonRow;

@@ -4,7 +4,7 @@ import io.lockstep.fs.handover.Keeper;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.process.MountPoint;
+import io.lockstep.tools.mounts.MountPoint;
 import io.lockstep.tools.process.Successor;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;

@@ -5,7 +5,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterSurvey;
-import io.lockstep.tools.turn.SafetyMargin;
+import io.lockstep.tools.rollout.SafetyMargin;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Shell;
-import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.HomePath;
 import io.lockstep.tools.config.SecretFile;

@@ -2,7 +2,7 @@ package io.lockstep.tools.cluster;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
-import io.lockstep.tools.turn.SafetyMargin;
+import io.lockstep.tools.rollout.SafetyMargin;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DownReason;

@@ -1,7 +1,7 @@
 package io.lockstep.tools.config;
 
 import io.lockstep.core.DiskClass;
-import io.lockstep.storage.server.Upkeep;
+import io.lockstep.storage.server.disk.Upkeep;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.HostPort;
 import java.nio.file.Path;

@@ -1,8 +1,8 @@
 package io.lockstep.tools.disks;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.storage.store.RevocationFile;
-import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.storage.directory.RevocationFile;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;

@@ -1,7 +1,7 @@
 package io.lockstep.tools.health;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.PeerDirectory;

@@ -3,7 +3,7 @@ package io.lockstep.tools.health;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
-import io.lockstep.storage.store.StoreFailure;
+import io.lockstep.storage.files.StoreFailure;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -2,7 +2,7 @@ package io.lockstep.tools.health;
 
 import io.lockstep.metadata.history.Thresholds;
 import io.lockstep.metadata.store.DamageNotes;
-import io.lockstep.storage.store.InodeSpace;
+import io.lockstep.storage.files.InodeSpace;
 import io.lockstep.tools.room.MasterRoom;
 import io.lockstep.wire.Calls;
 import io.lockstep.wire.PeerDirectory;

@@ -5,7 +5,7 @@ import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.DirectoryLock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Shell;
-import io.lockstep.storage.store.StoreFailure;
+import io.lockstep.storage.files.StoreFailure;
 import io.lockstep.wire.message.DownReason;
 import io.lockstep.wire.message.DownReason.Kind;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.lockstep.tools.kubernetes;
 
-import io.lockstep.tools.turn.PoolNode;
+import io.lockstep.tools.rollout.PoolNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;

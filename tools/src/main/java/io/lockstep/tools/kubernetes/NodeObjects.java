@@ -1,7 +1,7 @@
 package io.lockstep.tools.kubernetes;
 
 import io.lockstep.tools.records.Json;
-import io.lockstep.tools.turn.PoolNode;
+import io.lockstep.tools.rollout.PoolNode;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;

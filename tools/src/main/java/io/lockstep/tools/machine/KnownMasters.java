@@ -4,7 +4,7 @@ import io.lockstep.core.DurableFiles;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.store.MasterDirectory;
-import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;

@@ -5,7 +5,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.ListMastersReply;

@@ -6,7 +6,7 @@ import io.lockstep.metadata.backup.Restore;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.config.SecretFile;
-import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.wire.identity.Authority;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.Probe;
-import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.HostPort;
 import io.lockstep.wire.message.ClusterStatusReply;

@@ -5,7 +5,7 @@ import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.DiskList;
-import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.local.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,8 +2,8 @@ package io.lockstep.tools.metrics;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.Totals;
+import io.lockstep.fs.calls.OperationLog.InFlight;
 import io.lockstep.fs.calls.Waiting;
-import io.lockstep.fs.vfs.OperationLog.InFlight;
 import io.lockstep.fs.vfs.SlowOperations;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.client.ReplicationClient;

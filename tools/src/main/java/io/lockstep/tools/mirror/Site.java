@@ -2,8 +2,8 @@ package io.lockstep.tools.mirror;
 
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.SystemClock;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.fs.client.MasterSession;
-import io.lockstep.fs.vfs.Threads;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.netty.ClientOptions;

@@ -1,7 +1,7 @@
 package io.lockstep.tools.process;
 
+import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.fs.client.MountClient;
-import io.lockstep.fs.vfs.OperationLog;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.client.ReplicationClient;
 import io.lockstep.wire.Payload;

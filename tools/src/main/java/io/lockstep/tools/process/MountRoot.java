@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
-import io.lockstep.fs.vfs.MasterPort;
+import io.lockstep.fs.calls.MasterPort;
 import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.MountSource;

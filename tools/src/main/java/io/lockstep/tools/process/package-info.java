@@ -1,6 +1,6 @@
 /**
- * The main code of each process of a cluster, and what a process needs from its machine: mount
- * point, log, shutdown. Threads belong to the parts that start them; the main thread only waits for
- * the end.
+ * The main code of each process of a cluster, and what a process needs from its machine: log,
+ * ports, shutdown. Threads belong to the parts that start them; the main thread only waits for the
+ * end.
  */
 package io.lockstep.tools.process;

@@ -3,6 +3,7 @@ package io.lockstep.tools.quickstart;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.records.PortFile;
 import java.io.IOException;
 import java.util.ArrayList;

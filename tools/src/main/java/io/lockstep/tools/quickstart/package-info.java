@@ -1,5 +1,5 @@
 /**
- * Runs a whole cluster on one machine in one directory, and records its processes so that later
- * commands find them. Runs on the caller's thread.
+ * Runs a whole cluster on one machine in one directory, with a volume and a mount. {@code
+ * tools.local} starts its processes. Runs on the caller's thread.
  */
 package io.lockstep.tools.quickstart;

@@ -4,7 +4,7 @@ import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
 import io.lockstep.metadata.room.Footprint;
-import io.lockstep.storage.store.StoreFailure;
+import io.lockstep.storage.files.StoreFailure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

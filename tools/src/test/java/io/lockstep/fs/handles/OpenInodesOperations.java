@@ -1,7 +1,7 @@
 package io.lockstep.fs.handles;
 
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.vfs.Threads;
+import io.lockstep.fs.calls.Threads;
 import io.lockstep.lincheck.StillClock;
 import java.util.List;
 import org.jetbrains.lincheck.datastructures.Operation;

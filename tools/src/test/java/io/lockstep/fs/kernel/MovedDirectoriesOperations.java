@@ -1,6 +1,6 @@
 package io.lockstep.fs.kernel;
 
-import io.lockstep.fs.vfs.OperationLog.Kind;
+import io.lockstep.fs.calls.OperationLog.Kind;
 import org.jetbrains.lincheck.datastructures.Operation;
 
 /** Two threads that look a moved directory up for the second time: both get the same alias. */

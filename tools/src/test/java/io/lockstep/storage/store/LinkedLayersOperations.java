@@ -1,5 +1,6 @@
 package io.lockstep.storage.store;
 
+import io.lockstep.storage.rows.Family;
 import java.util.Set;
 import org.jetbrains.lincheck.datastructures.Operation;
 

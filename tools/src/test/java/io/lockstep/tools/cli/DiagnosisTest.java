@@ -8,7 +8,7 @@ import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
-import io.lockstep.metadata.catalogue.PlacementRules;
+import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.doctor.Diagnosis;
 import io.lockstep.tools.cli.doctor.LocalDiagnosis;

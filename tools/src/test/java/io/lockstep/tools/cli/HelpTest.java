@@ -3,7 +3,7 @@ package io.lockstep.tools.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.lockstep.tools.process.MountFlags;
+import io.lockstep.tools.mounts.MountFlags;
 import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.List;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.lockstep.simulation.Simulate;
 import io.lockstep.simulation.explore.Explore;
-import io.lockstep.tools.process.MountFlags;
+import io.lockstep.tools.mounts.MountFlags;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package io.lockstep.tools.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.lockstep.storage.server.Upkeep;
+import io.lockstep.storage.server.disk.Upkeep;
 import io.lockstep.tools.UserError;
 import java.nio.charset.Charset;
 import java.nio.file.Files;

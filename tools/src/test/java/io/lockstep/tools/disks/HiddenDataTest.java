@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.Needs;
 import io.lockstep.core.Shell;
-import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;

@@ -3,9 +3,9 @@ package io.lockstep.tools.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
-import io.lockstep.tools.quickstart.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

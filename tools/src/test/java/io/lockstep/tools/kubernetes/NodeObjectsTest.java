@@ -3,7 +3,7 @@ package io.lockstep.tools.kubernetes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.tools.records.Json;
-import io.lockstep.tools.turn.PoolNode;
+import io.lockstep.tools.rollout.PoolNode;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;

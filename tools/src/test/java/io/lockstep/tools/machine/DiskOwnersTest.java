@@ -3,7 +3,7 @@ package io.lockstep.tools.machine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.DoomedVolumes;
 import io.lockstep.tools.config.SigningKeyFile;

@@ -2,7 +2,7 @@ package io.lockstep.tools.machine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.storage.store.StorageDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import java.io.IOException;
 import java.nio.file.Path;

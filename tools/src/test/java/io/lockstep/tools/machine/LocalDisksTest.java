@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.MetricsPorts;
-import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.local.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.context;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.metadata.server.MasterAgents;
 import io.lockstep.metadata.store.MasterDamage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BiConsumer;

@@ -1,7 +1,7 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.metadata.catalogue.PlacementRules.Place;
+import io.lockstep.metadata.sets.PlacementRules.Place;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Reply;
 import java.util.Collection;

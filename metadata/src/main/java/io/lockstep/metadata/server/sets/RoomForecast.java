@@ -1,13 +1,13 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ByteCounts;
-import io.lockstep.metadata.catalogue.PlacementRules.Place;
-import io.lockstep.metadata.catalogue.PlacementRules.Retired;
 import io.lockstep.metadata.placement.Disk;
 import io.lockstep.metadata.placement.Layout;
 import io.lockstep.metadata.placement.Loss;
 import io.lockstep.metadata.placement.PlacedSet;
 import io.lockstep.metadata.placement.Shortage;
+import io.lockstep.metadata.sets.PlacementRules.Place;
+import io.lockstep.metadata.sets.PlacementRules.Retired;
 import io.lockstep.wire.message.UnfitRebuild;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.Collection;

@@ -3,9 +3,9 @@ package io.lockstep.metadata.server.sets;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.metadata.catalogue.PlacementRules;
 import io.lockstep.metadata.placement.Layout;
 import io.lockstep.metadata.placement.MemberChoice;
+import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.DaemonHeartbeat;
 import io.lockstep.wire.message.DaemonRecord;

@@ -1,6 +1,6 @@
 package io.lockstep.storage.server.disk;
 
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;

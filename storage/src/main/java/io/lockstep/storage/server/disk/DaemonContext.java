@@ -2,14 +2,12 @@ package io.lockstep.storage.server.disk;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.Member;
+import io.lockstep.storage.directory.ReplicaDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.storage.heal.HealRate;
-import io.lockstep.storage.server.DaemonCounters;
-import io.lockstep.storage.server.StorageDaemonOptions;
+import io.lockstep.storage.rows.ReplicaDb;
 import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.Layers;
-import io.lockstep.storage.store.ReplicaDb;
-import io.lockstep.storage.store.ReplicaDirectory;
-import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.lockstep.storage.server.disk;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
-import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.store.Prefetch;
 import io.lockstep.storage.store.StoredObject;
 import java.io.IOException;

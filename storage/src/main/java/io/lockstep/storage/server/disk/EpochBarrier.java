@@ -1,7 +1,7 @@
 package io.lockstep.storage.server.disk;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.rows.DbBatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 

@@ -2,7 +2,7 @@ package io.lockstep.storage.server.disk;
 
 import io.lockstep.core.Clock;
 import io.lockstep.core.Range;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.store.Prefetch;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

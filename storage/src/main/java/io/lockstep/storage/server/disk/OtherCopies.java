@@ -2,7 +2,7 @@ package io.lockstep.storage.server.disk;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
-import io.lockstep.storage.store.ObjectKey;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.PullObject;

@@ -2,8 +2,8 @@ package io.lockstep.storage.server.disk;
 
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
-import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.ScrubPosition;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ScrubPosition;
 import io.lockstep.wire.message.ScrubRow;
 import java.util.HashSet;
 import java.util.LinkedHashSet;

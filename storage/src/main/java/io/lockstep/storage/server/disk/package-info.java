@@ -1,5 +1,5 @@
 /**
- * The disk agents, and the state that all parts of the daemon share. Each object belongs to one
- * disk agent, which alone touches its marks, file and checksums.
+ * The disk agents, and the options, counters and state that all parts of the daemon share. Each
+ * object belongs to one disk agent, which alone touches its marks, file and checksums.
  */
 package io.lockstep.storage.server.disk;

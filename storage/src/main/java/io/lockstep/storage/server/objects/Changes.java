@@ -3,7 +3,7 @@ package io.lockstep.storage.server.objects;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.marks.Regions;
-import io.lockstep.storage.server.DaemonCounters;
+import io.lockstep.storage.server.disk.DaemonCounters;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.objects.RequestOperation.Call;

@@ -1,16 +1,16 @@
 package io.lockstep.storage.server.objects;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.heal.Found;
 import io.lockstep.storage.marks.ObjectMarks;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ReplicaDb;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.store.InlineRows;
 import io.lockstep.storage.store.Layers;
-import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.OccupiedBlocks;
 import io.lockstep.storage.store.Relatives;
-import io.lockstep.storage.store.ReplicaDb;
-import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.storage.store.ReservedSpace;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListMarksReply;

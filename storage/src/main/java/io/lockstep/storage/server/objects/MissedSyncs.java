@@ -1,9 +1,9 @@
 package io.lockstep.storage.server.objects;
 
 import io.lockstep.core.MemberMode;
+import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
-import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
 import java.util.ArrayList;
 import java.util.List;

@@ -9,10 +9,10 @@ import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.repair.Columns.Cause;
 import io.lockstep.storage.repair.Verdict;
+import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
-import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.StoredObject;
 import java.io.IOException;
 

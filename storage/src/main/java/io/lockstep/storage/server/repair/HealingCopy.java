@@ -2,13 +2,13 @@ package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.OwnReads;
 import io.lockstep.storage.server.objects.RequestOperation;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
-import io.lockstep.storage.store.DbBatch;
 import io.lockstep.storage.store.Loan;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Payload;

@@ -5,9 +5,9 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.heal.HealEffect;
 import io.lockstep.storage.repair.Repair;
+import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.BlockHashes;
-import io.lockstep.storage.store.DbBatch;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 

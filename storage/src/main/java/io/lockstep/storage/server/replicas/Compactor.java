@@ -1,9 +1,9 @@
 package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.MemberMode;
+import io.lockstep.storage.rows.Family;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
-import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.Scatter;
 import java.util.LinkedHashSet;
 import java.util.Optional;

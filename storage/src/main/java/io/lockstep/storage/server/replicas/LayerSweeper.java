@@ -1,11 +1,11 @@
 package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.IoReason;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.Sweep;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
-import io.lockstep.storage.store.Family;
 import io.lockstep.storage.store.LayerSweep;
-import io.lockstep.storage.store.Sweep;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.HashMap;

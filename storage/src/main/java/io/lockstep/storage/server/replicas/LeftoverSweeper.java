@@ -1,12 +1,12 @@
 package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.storage.rows.Family;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.EpochBarrier;
 import io.lockstep.storage.server.disk.Replica;
-import io.lockstep.storage.store.Family;
-import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ReplicaWalk;
 import java.io.IOException;
 import java.nio.file.Files;

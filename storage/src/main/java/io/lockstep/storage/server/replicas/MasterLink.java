@@ -2,8 +2,8 @@ package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.storage.server.disk.DaemonContext;
-import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.master.Leader;
 import io.lockstep.wire.message.Reply;

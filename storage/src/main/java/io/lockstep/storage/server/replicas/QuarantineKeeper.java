@@ -2,9 +2,9 @@ package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
+import io.lockstep.storage.directory.Quarantine;
+import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.server.disk.DaemonContext;
-import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.Quarantine;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.ListQuarantineReply;
 import io.lockstep.wire.message.Reply;

@@ -1,10 +1,10 @@
 package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.MemberMode;
+import io.lockstep.storage.directory.Quarantine;
+import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
-import io.lockstep.storage.store.Quarantine;
-import io.lockstep.storage.store.ReplicaDirectory;
 import io.lockstep.wire.message.DiskInodes;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -10,22 +10,22 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.Token;
 import io.lockstep.core.patch.Patch;
+import io.lockstep.storage.directory.ReplicaDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
+import io.lockstep.storage.files.BufferPool;
 import io.lockstep.storage.marks.Decision;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.marks.WriteContext;
-import io.lockstep.storage.store.BufferPool;
-import io.lockstep.storage.store.DbBatch;
+import io.lockstep.storage.rows.DbBatch;
+import io.lockstep.storage.rows.InlineLimits;
+import io.lockstep.storage.rows.LayerRules;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ReplicaDb;
 import io.lockstep.storage.store.DiskSpace;
-import io.lockstep.storage.store.InlineLimits;
 import io.lockstep.storage.store.InlineObjects;
 import io.lockstep.storage.store.InlineRows;
-import io.lockstep.storage.store.LayerRules;
 import io.lockstep.storage.store.Layers;
-import io.lockstep.storage.store.ObjectKey;
 import io.lockstep.storage.store.ObjectTable;
-import io.lockstep.storage.store.ReplicaDb;
-import io.lockstep.storage.store.ReplicaDirectory;
-import io.lockstep.storage.store.StorageDirectory;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
@@ -73,7 +73,7 @@ class InlineKeeperTest {
     LayerRules small =
         new LayerRules() {
           @Override
-          protected InlineLimits inlineLimits() {
+          public InlineLimits inlineLimits() {
             return LIMITS;
           }
         };

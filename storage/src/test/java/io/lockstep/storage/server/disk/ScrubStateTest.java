@@ -2,8 +2,8 @@ package io.lockstep.storage.server.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.storage.store.ObjectKey;
-import io.lockstep.storage.store.ScrubPosition;
+import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.ScrubPosition;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

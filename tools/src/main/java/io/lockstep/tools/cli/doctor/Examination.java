@@ -22,7 +22,7 @@ import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.FileNames;
 import io.lockstep.tools.cluster.Probe;
 import io.lockstep.tools.cluster.Rebuild;
-import io.lockstep.tools.process.MountProbe;
+import io.lockstep.tools.mounts.MountProbe;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.tools.records.ReadyFile;

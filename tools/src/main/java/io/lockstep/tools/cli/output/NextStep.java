@@ -3,7 +3,7 @@ package io.lockstep.tools.cli.output;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.quickstart.LocalCluster;
+import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.tools.records.ReadyFile;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.lockstep.tools.cli.output;
 
-import io.lockstep.tools.quickstart.LocalProcesses;
+import io.lockstep.tools.local.LocalProcesses;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

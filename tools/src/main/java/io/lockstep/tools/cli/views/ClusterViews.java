@@ -11,7 +11,7 @@ import io.lockstep.tools.cli.views.MasterViews.MasterView;
 import io.lockstep.tools.cli.views.MountViews.MountView;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.Probe;
-import io.lockstep.tools.process.MountProbe;
+import io.lockstep.tools.mounts.MountProbe;
 import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;

@@ -4,7 +4,7 @@ import io.lockstep.core.Build;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.output.NextStep;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.process.MountProbe;
+import io.lockstep.tools.mounts.MountProbe;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ProcessState;

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.DiskClass;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.history.Thresholds;
-import io.lockstep.tools.turn.SafetyMargin;
+import io.lockstep.tools.rollout.SafetyMargin;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
 import io.lockstep.wire.message.MemberMessage;

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.metadata.catalogue.ReplicaSetController;
+import io.lockstep.metadata.sets.ReplicaSetController;
 import io.lockstep.simulation.disk.SimDisk;
 import io.lockstep.tools.cli.doctor.SimulatedMachines.Machine;
 import io.lockstep.tools.cli.output.Finding;

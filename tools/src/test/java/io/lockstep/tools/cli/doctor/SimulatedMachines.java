@@ -17,7 +17,7 @@ import io.lockstep.tools.cli.options.ClusterOptions;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
-import io.lockstep.tools.process.MountProbe;
+import io.lockstep.tools.mounts.MountProbe;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;

@@ -1,0 +1,32 @@
+package io.lockstep.tools.local;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lockstep.tools.cluster.ClusterDirectory;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LocalClusterTest {
+  @Test
+  void daemonThatWaitsForADeadMasterIsNotBlamed(@TempDir Path top) throws Exception {
+    Path launcher =
+        Files.writeString(
+            top.resolve("launcher"),
+            "#!/bin/sh\n[ $1 = master ] || exec sleep 60\necho 'lockstep: no room'\n");
+    Files.setAttribute(launcher, "unix:mode", 0700);
+    LocalCluster cluster = new LocalCluster(new ClusterDirectory(top), launcher, false, Map.of());
+    cluster.startMaster(0);
+    cluster.startStorage("storage-1", "127.0.0.1:1");
+    try {
+      assertThatThrownBy(() -> cluster.awaitReady("storage-1", TimeUnit.SECONDS.toNanos(20)))
+          .hasMessage("master has stopped: no room");
+    } finally {
+      cluster.stop(List.of("storage-1"));
+    }
+  }
+}
