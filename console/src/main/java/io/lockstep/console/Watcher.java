@@ -51,7 +51,7 @@ final class Watcher implements Runnable {
       List<Finding> findings,
       Figures figures,
       ClusterStatusReply status,
-      Outlook outlook,
+      SlowClusterFacts outlook,
       long atNs,
       LoadHistory load) {}
 
@@ -166,7 +166,7 @@ final class Watcher implements Runnable {
             Figures.of(answers.status(), answers.view(), answers.moves(), locks, findings.size()),
             answers.status(),
             latest.outlook() == null || latest.outlook().isOld()
-                ? Outlook.of(connection, answers, cluster.words())
+                ? SlowClusterFacts.of(connection, answers, cluster.words())
                 : latest.outlook(),
             nowNs,
             load(connection, answers.status()));

@@ -69,7 +69,10 @@ public enum Pool {
   /** Changes that wait for other mounts to release a directory. */
   WAITING_CHANGES(Owner.MASTER, 2, 1_000),
 
-  /** Sessions with their reports. As many again may have expired, and wait for an heir (P32). */
+  /**
+   * Sessions with their reports. As many again may have expired, and wait for a reclaiming session
+   * (P32).
+   */
   SESSIONS(Owner.MASTER, 3, 3 << 10),
 
   /** The files that sessions have open, besides those that they only keep for a lease. */

@@ -7,8 +7,8 @@ import io.lockstep.csi.cluster.TokenLogin;
 import io.lockstep.csi.controller.AbandonedClones;
 import io.lockstep.csi.controller.ControllerService;
 import io.lockstep.csi.node.NodeService;
+import io.lockstep.csi.rpc.KeyedCallQueue;
 import io.lockstep.csi.rpc.RpcService;
-import io.lockstep.csi.rpc.Turns;
 import io.lockstep.csi.rpc.UnixServer;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.CsiCommand;
@@ -58,7 +58,7 @@ public final class CsiProcess implements CsiCommand.Driver {
           NODE_TOKEN_PAUSE,
           new NodeTokenFile(token, settings.nodeTokenFile())::refresh);
     }
-    Turns turns = new Turns();
+    KeyedCallQueue turns = new KeyedCallQueue();
     AbandonedClones abandoned = new AbandonedClones(login, turns);
     upkeep.repeat("the search for abandoned clones", AbandonedClones.PAUSE, abandoned::sweep);
     return ControllerService.of(login, turns, abandoned);

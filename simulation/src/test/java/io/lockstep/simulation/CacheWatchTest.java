@@ -49,7 +49,8 @@ class CacheWatchTest {
         Patch.of("io.lockstep.replication.segments.PieceReader", "at - place.offset()", "at")),
     KERNEL_ATTRIBUTES(
         "(size|mtime) from the kernel",
-        Patch.of("io.lockstep.fs.names.LentAttributes", "outdated.put(inode, ++last);", "")),
+        Patch.of(
+            "io.lockstep.fs.names.KernelCachedAttributes", "outdated.put(inode, ++last);", "")),
     KERNEL_PAGES(
         "bytes from the kernel",
         Patch.of(

@@ -24,7 +24,8 @@ class HandoverHuntTest {
     ALONE
         .from(877)
         .showing("from the kernel")
-        .assertFind(Patch.of(ShortcutNotes.class, "while (loansLeftNs() > 0)", "if (false)"));
+        .assertFind(
+            Patch.of(ShortcutNotes.class, "while (cacheTimeoutsLeftNs() > 0)", "if (false)"));
   }
 
   @Test

@@ -7,7 +7,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.raft.ReplicatedLog;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.faults.Fault;
 import io.lockstep.storage.rows.RowStore;
@@ -306,7 +306,7 @@ public final class Mutants {
           new ByTest(
               "P3",
               "the master takes a new run of a member for in step",
-              "metadata/src/test/java/io/lockstep/metadata/sets/KeeperMutantTest.java",
+              "metadata/src/test/java/io/lockstep/metadata/sets/ControllerMutantTest.java",
               "everyMutantIsKilled"),
           new ByTest(
               "P4",
@@ -336,7 +336,7 @@ public final class Mutants {
           new ByTest(
               "P9",
               "heal begins, and ends, without the barrier; one with pending marks left is in step",
-              "metadata/src/test/java/io/lockstep/metadata/sets/KeeperMutantTest.java",
+              "metadata/src/test/java/io/lockstep/metadata/sets/ControllerMutantTest.java",
               "everyMutantIsKilled"),
           new ByTest(
               "P10",
@@ -361,12 +361,12 @@ public final class Mutants {
           new ByTest(
               "P14",
               "a lease is released while another thread has yet to tell the kernel",
-              "fs/src/test/java/io/lockstep/fs/vfs/LentAttributesTest.java",
+              "fs/src/test/java/io/lockstep/fs/vfs/KernelCachedAttributesTest.java",
               "mutantThatLeavesThatToTheOtherThreadIsCaught"),
           new ByTest(
               "P14",
               "the kernel uses a name that another mount has removed",
-              "fs/src/test/java/io/lockstep/fs/vfs/LentNamesTest.java",
+              "fs/src/test/java/io/lockstep/fs/vfs/KernelCachedNamesTest.java",
               "mutantThatDoesNotWaitIsCaught"),
           new ByTest(
               "P16",
@@ -376,7 +376,7 @@ public final class Mutants {
           new ByTest(
               "P16",
               "seven decisions on what is kept for which snapshot",
-              "metadata/src/test/java/io/lockstep/metadata/namespace/KeptRowsFuzzTest.java",
+              "metadata/src/test/java/io/lockstep/metadata/namespace/SnapshotRowVersionsFuzzTest.java",
               "aTestKillsEachMutant"),
           new ByTest(
               "P16",
@@ -475,7 +475,7 @@ public final class Mutants {
         usual.operationNs());
   }
 
-  private static final class CondemnsAnybody extends KeeperRules {
+  private static final class CondemnsAnybody extends ControllerRules {
     @Override
     protected boolean mayCondemn(int readersLeft, int minReplicas, boolean heard) {
       return readersLeft >= 1;

@@ -53,11 +53,11 @@ class OutageHuntTest {
   }
 
   @Test
-  void leavingNoEstateIsFound() {
+  void leavingNoCourtesyStateIsFound() {
     assertFound(
         Patch.of(
             "io.lockstep.metadata.catalogue.SessionOperations",
-            "Estates.leave(state, session, nowNs);",
+            "CourtesyStates.leave(state, session, nowNs);",
             "endSession(state, session.getSession());"),
         1);
   }

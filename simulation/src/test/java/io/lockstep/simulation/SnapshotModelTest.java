@@ -10,7 +10,7 @@ class SnapshotModelTest {
     String wanted = "SnapshotOperations.isWanted(namespace, state, inode)";
     Patch mutant =
         Patch.of(
-            "io.lockstep.metadata.server.snapshots.ObjectKeeper",
+            "io.lockstep.metadata.server.snapshots.ObjectPreserver",
             wanted,
             wanted + " && namespace.fileOf(state, inode) == inode");
 

@@ -22,8 +22,8 @@ public interface SessionEvents {
   /** With each renewal: how many leases the mount may keep unused (P20). */
   default void onLeaseBudget(int leases) {}
 
-  /** Before each renewal: the tenure of the session (P32); 0 = it has none. */
-  default void onTenure(long tenure) {}
+  /** Before each renewal: the reclaim right of the session (P32); 0 = it has none. */
+  default void onReclaimRight(long reclaimRight) {}
 
   /** With each renewal: how files may grow (P26). */
   default void onGrowthTerms(GrowthTerms terms) {}

@@ -6,7 +6,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.csi.claim.SnapshotHandle;
 import io.lockstep.csi.claim.VolumeHandle;
-import io.lockstep.csi.rpc.Patience;
+import io.lockstep.csi.rpc.CallDeadline;
 import io.lockstep.metadata.catalogue.VolumeOperations;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.Replies;
@@ -140,7 +140,7 @@ public final class VolumeClient implements AutoCloseable {
 
   /** Makes the snapshot unless it exists, and waits until it is durable. */
   public SnapshotRow ensureSnapshot(SnapshotHandle handle) throws Outcome, StatusException {
-    for (Patience patience = new Patience();
+    for (CallDeadline patience = new CallDeadline();
         ;
         patience.pause("snapshot " + handle + " is being made")) {
       Optional<SnapshotRow> found = snapshot(handle);

@@ -8,7 +8,7 @@ import io.lockstep.csi.claim.SnapshotHandle;
 import io.lockstep.csi.claim.VolumeHandle;
 import io.lockstep.csi.cluster.ClusterLogin;
 import io.lockstep.csi.cluster.VolumeClient;
-import io.lockstep.csi.rpc.Turns;
+import io.lockstep.csi.rpc.KeyedCallQueue;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.message.VolumeRow;
 import java.io.IOException;
@@ -44,10 +44,10 @@ public final class AbandonedClones {
   }
 
   private final ClusterLogin login;
-  private final Turns turns;
+  private final KeyedCallQueue turns;
   private Set<Bridge> idleBefore = Set.of();
 
-  public AbandonedClones(ClusterLogin login, Turns turns) {
+  public AbandonedClones(ClusterLogin login, KeyedCallQueue turns) {
     this.login = login;
     this.turns = turns;
   }

@@ -21,8 +21,8 @@ import io.lockstep.csi.message.GetCapacityRequest;
 import io.lockstep.csi.message.ListSnapshotsRequest;
 import io.lockstep.csi.message.ListVolumesRequest;
 import io.lockstep.csi.message.ValidateVolumeCapabilitiesRequest;
+import io.lockstep.csi.rpc.KeyedCallQueue;
 import io.lockstep.csi.rpc.RpcService;
-import io.lockstep.csi.rpc.Turns;
 import io.lockstep.tools.UserError;
 import java.io.IOException;
 
@@ -37,14 +37,14 @@ public final class ControllerService {
   }
 
   private final ClusterLogin login;
-  private final Turns turns;
+  private final KeyedCallQueue turns;
 
-  private ControllerService(ClusterLogin login, Turns turns) {
+  private ControllerService(ClusterLogin login, KeyedCallQueue turns) {
     this.login = login;
     this.turns = turns;
   }
 
-  public static RpcService of(ClusterLogin login, Turns turns, AbandonedClones abandoned) {
+  public static RpcService of(ClusterLogin login, KeyedCallQueue turns, AbandonedClones abandoned) {
     return new ControllerService(login, turns).routes(abandoned);
   }
 

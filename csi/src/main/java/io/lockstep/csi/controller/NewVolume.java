@@ -16,7 +16,7 @@ import io.lockstep.csi.message.CreateVolumeRequest;
 import io.lockstep.csi.message.CreateVolumeResponse;
 import io.lockstep.csi.message.Volume;
 import io.lockstep.csi.message.VolumeContentSource;
-import io.lockstep.csi.rpc.Patience;
+import io.lockstep.csi.rpc.CallDeadline;
 import io.lockstep.csi.rpc.Refusals;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.ChangeVolume;
@@ -82,7 +82,7 @@ final class NewVolume {
 
   private VolumeRow ensure() throws StatusException, Outcome {
     refuseClassOnOldMaster();
-    Patience patience = new Patience();
+    CallDeadline patience = new CallDeadline();
     Optional<VolumeRow> found = cluster.named(name);
     while (found.filter(VolumeClient::isDeleted).isPresent()) {
       patience.pause("a former volume " + name + " is being deleted");
@@ -221,7 +221,7 @@ final class NewVolume {
     }
   }
 
-  private VolumeRow awaitLive(Patience patience) throws StatusException, Outcome {
+  private VolumeRow awaitLive(CallDeadline patience) throws StatusException, Outcome {
     for (; ; patience.pause("volume " + name + " is being made")) {
       Optional<VolumeRow> found = cluster.named(name).filter(row -> !VolumeClient.isDeleted(row));
       if (found.isEmpty()) {

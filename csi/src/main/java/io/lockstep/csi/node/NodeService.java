@@ -26,8 +26,8 @@ import io.lockstep.csi.message.NodeUnpublishVolumeRequest;
 import io.lockstep.csi.message.NodeUnpublishVolumeResponse;
 import io.lockstep.csi.message.NodeUnstageVolumeRequest;
 import io.lockstep.csi.message.NodeUnstageVolumeResponse;
+import io.lockstep.csi.rpc.KeyedCallQueue;
 import io.lockstep.csi.rpc.RpcService;
-import io.lockstep.csi.rpc.Turns;
 import io.lockstep.fs.fuse.MountPath;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.CsiCommand;
@@ -47,7 +47,7 @@ public final class NodeService implements AutoCloseable {
 
   private final CsiCommand.Node node;
   private final Staging staging;
-  private final Turns turns = new Turns();
+  private final KeyedCallQueue turns = new KeyedCallQueue();
 
   /** A thread for each task, since the upkeep may wait for a killed mount. */
   private final ScheduledExecutorService upkeep =
@@ -93,7 +93,7 @@ public final class NodeService implements AutoCloseable {
     return all.build();
   }
 
-  private <T> T inTurn(String volume, Turns.Work<T> work)
+  private <T> T inTurn(String volume, KeyedCallQueue.Work<T> work)
       throws StatusException, Outcome, UserError, IOException {
     return turns.run(required("volume_id", volume), work);
   }

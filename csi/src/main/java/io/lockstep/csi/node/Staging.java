@@ -11,7 +11,7 @@ import io.lockstep.csi.claim.ClaimNames;
 import io.lockstep.csi.claim.MountAccess;
 import io.lockstep.csi.claim.VolumeHandle;
 import io.lockstep.csi.cluster.ClusterLogin;
-import io.lockstep.csi.rpc.Patience;
+import io.lockstep.csi.rpc.CallDeadline;
 import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.MountTable;
@@ -189,7 +189,7 @@ final class Staging {
       // That has detached the copies in other mount namespaces.
       Files.createDirectory(point);
     }
-    Patience patience = new Patience();
+    CallDeadline patience = new CallDeadline();
     for (ReadyFile each : left) {
       MountServer server = new MountServer(records, each);
       while (!server.processes().isEmpty()) {

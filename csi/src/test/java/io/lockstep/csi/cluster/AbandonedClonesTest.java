@@ -3,7 +3,7 @@ package io.lockstep.csi.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.csi.controller.AbandonedClones;
-import io.lockstep.csi.rpc.Turns;
+import io.lockstep.csi.rpc.KeyedCallQueue;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.wire.Payload;
@@ -64,7 +64,7 @@ class AbandonedClonesTest implements ClusterLogin {
   }
 
   private List<String> deletedByTheSecondSweep() throws Exception {
-    AbandonedClones abandoned = new AbandonedClones(this, new Turns());
+    AbandonedClones abandoned = new AbandonedClones(this, new KeyedCallQueue());
     abandoned.sweep();
     assertThat(deleted).isEmpty();
     copy.setState("LIVE");

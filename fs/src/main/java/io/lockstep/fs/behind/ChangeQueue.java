@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  * and the change is accepted only if nothing has happened since that could outdate what it read.
  *
  * <p>Guarded by its own lock. Batches are sent and ended on the agent, like the events of the
- * session, so none goes out under a later session, unless that is an heir (P32).
+ * session, so none goes out under a later session, unless that is a reclaiming session (P32).
  */
 public final class ChangeQueue {
   private static final Logger LOG = LoggerFactory.getLogger(ChangeQueue.class);
@@ -118,8 +118,8 @@ public final class ChangeQueue {
   @GuardedBy("lock")
   private long accepted;
 
-  /** Whether the session is an heir. Confined to the agent. */
-  private boolean heir;
+  /** Whether the session is a reclaiming session. Confined to the agent. */
+  private boolean reclaimer;
 
   /**
    * @param master numbers and repeats requests
@@ -446,7 +446,7 @@ public final class ChangeQueue {
       if (lose()) {
         giveBack(Delegation.getDefaultInstance());
       }
-      if (heir && !batch.directories.isEmpty()) {
+      if (reclaimer && !batch.directories.isEmpty()) {
         endLateChanges();
       }
       return;
@@ -490,9 +490,11 @@ public final class ChangeQueue {
     maybeSend();
   }
 
-  // ---- an heir (P32), on the agent
+  // ---- a reclaiming session (P32), on the agent
 
-  /** The batches wait for an heir. No change joins them: its directory may be taken. */
+  /**
+   * The batches wait for a reclaiming session. No change joins them: its directory may be taken.
+   */
   public void onSessionExpired() {
     synchronized (lock) {
       delegations.giveUp(Delegation.getDefaultInstance());
@@ -510,9 +512,9 @@ public final class ChangeQueue {
     }
   }
 
-  /** The heir sends the batches, or else they are lost. */
+  /** The reclaiming session sends the batches, or else they are lost. */
   public void onInherited(boolean keepsChanges) {
-    heir = true;
+    reclaimer = true;
     if (!keepsChanges) {
       lose();
     }
@@ -532,7 +534,7 @@ public final class ChangeQueue {
 
   /** On the agent. The master executes none of the waiting changes any more (P5). */
   public void onSessionEnded() {
-    heir = false;
+    reclaimer = false;
     lose();
   }
 

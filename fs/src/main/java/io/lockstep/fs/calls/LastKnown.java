@@ -5,8 +5,8 @@ import io.lockstep.core.Outcome;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the last answer to one question, and repeats it while no master answers a patient mount.
- * Any thread may call it; its field is volatile.
+ * Keeps the last answer to one question, and repeats it while no master answers a hard mount. Any
+ * thread may call it; its field is volatile.
  */
 public final class LastKnown<T> {
   /** Asks the master, or a cache. */
@@ -29,7 +29,7 @@ public final class LastKnown<T> {
 
   public T ask(Question<T> question) throws Outcome {
     CallWait call = OperationLog.callWait();
-    if (call == null || last == null || !master.threads().waits().isPatient()) {
+    if (call == null || last == null || !master.threads().waits().isHard()) {
       return keep(question.ask());
     }
     call.giveUpIf(master::isSilent);

@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  * wait. Immutable.
  *
  * @param waits blocks the thread
- * @param isPatient whether an operation that serves a program has no deadline
+ * @param isHard whether an operation that serves a program has no deadline
  */
-public record OperationWaits(Waits waits, Clock clock, boolean isPatient) implements Waits {
+public record OperationWaits(Waits waits, Clock clock, boolean isHard) implements Waits {
   /** An operation that is too late still takes back what it has begun, which may ask the master. */
   private static final long LEFT_MIN_NS = TimeUnit.SECONDS.toNanos(1);
 
@@ -53,7 +53,7 @@ public record OperationWaits(Waits waits, Clock clock, boolean isPatient) implem
 
   @Override
   public long leftNs(long operationNs) {
-    if (isPatient && OperationLog.callWait() != null) {
+    if (isHard && OperationLog.callWait() != null) {
       return ENDLESS_NS;
     }
     long leftNs = OperationLog.leftNs(operationNs, clock.nowNs());

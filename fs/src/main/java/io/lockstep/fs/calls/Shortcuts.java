@@ -13,7 +13,10 @@ public interface Shortcuts {
 
   Shortcuts NONE = new Fixed(false);
 
-  /** To be called before each loan. If it returns false, the caller lends nothing. */
+  /**
+   * To be called before the kernel may cache an entry. If it returns false, the caller lends
+   * nothing.
+   */
   boolean tryLend();
 
   /** False if {@link #tryHold} would refuse, so that a delegation is of no use. */

@@ -24,11 +24,11 @@ public record Threads(Clock clock, Waits waits, BiConsumer<String, Runnable> sta
 
   /** Threads that block through {@code waits}. All waits of one operation have one deadline. */
   public static Threads of(Clock clock, Waits waits, BiConsumer<String, Runnable> starter) {
-    return new Threads(clock, new OperationWaits(waits, clock, /* isPatient= */ false), starter);
+    return new Threads(clock, new OperationWaits(waits, clock, /* isHard= */ false), starter);
   }
 
   /** The same threads, on which the calls of programs wait for the cluster without a deadline. */
-  public Threads patient() {
+  public Threads hard() {
     return new Threads(clock, new OperationWaits(waits, clock, true), starter);
   }
 

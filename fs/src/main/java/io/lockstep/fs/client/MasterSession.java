@@ -14,7 +14,7 @@ import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.master.MasterClient;
-import io.lockstep.wire.master.Succession;
+import io.lockstep.wire.master.SessionContinuity;
 import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.OpenSession;
@@ -41,9 +41,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Connects a mount to the master through one session after another. If the master ends a session
  * because the mount was cut off for too long, this class opens the next one as soon as a master
- * answers. With a tenure, that is an heir, and the mount goes on with what no other one has taken
- * (P32). Its user handles what was lost. Other calls only wait. Any thread may call it; its fields
- * are volatile or thread-safe.
+ * answers. With a reclaim right, that is a reclaiming session, and the mount goes on with what no
+ * other one has taken (P32). Its user handles what was lost. Other calls only wait. Any thread may
+ * call it; its fields are volatile or thread-safe.
  */
 public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MasterSession.class);
@@ -76,17 +76,18 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     void onExpired(long session);
 
     /**
-     * On the agent. Nothing is asked or changed under the heir before the verdict.
+     * On the agent. Nothing is asked or changed under the reclaiming session before the verdict.
      *
-     * @param verdict gets whether the work from before may go on, unless the heir ends first
+     * @param verdict gets whether the work from before may go on, unless the reclaiming session
+     *     ends first
      */
-    void onInherited(SessionReply heir, long openedNs, Consumer<Boolean> verdict);
+    void onInherited(SessionReply reclaimer, long openedNs, Consumer<Boolean> verdict);
 
     /** On the agent, after the verdict. */
-    void onResumed(SessionReply heir, boolean keepsWork);
+    void onResumed(SessionReply reclaimer, boolean keepsWork);
 
     /** On the agent. An operator has cleared the locks of the session. */
-    void onTenureEnded();
+    void onReclaimRightEnded();
 
     /** Lets the client of a session report what the mount has open, and what it does. */
     void reportThrough(MasterClient client);
@@ -111,10 +112,10 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   /** Requests since the start, by kind: shows what an operation costs in messages. */
   private final ConcurrentHashMap<Request.BodyCase, LongAdder> asked = new ConcurrentHashMap<>();
 
-  private final Succession succession = new Succession();
+  private final SessionContinuity succession = new SessionContinuity();
 
   /** As the last renewal has told it. */
-  private volatile long tenure;
+  private volatile long reclaimRight;
 
   private volatile List<String> moved = List.of();
   private volatile OpenSession request;
@@ -122,7 +123,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   private volatile boolean closed;
   private volatile long renewedNs;
 
-  /** When the last heir has learned which locks are left. */
+  /** When the last reclaiming session has learned which locks are left. */
   private volatile long verdictNs;
 
   /** When the answer to the last renewal came. */
@@ -158,8 +159,8 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   private MasterClient wired(MasterClient client) {
-    if (threads.waits().isPatient()) {
-      client.bePatient(succession);
+    if (threads.waits().isHard()) {
+      client.beHard(succession);
     }
     client.addListener(new Events(client));
     client.setWaits(threads.waits()::awaitCluster);
@@ -233,7 +234,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   @Override
   public void call(Request call, Payload payload, long timeoutNs, ReplyHandler onReply) {
     count(call.getBodyCase());
-    boolean heldBack = call.hasAcquireLease() || (call.hasTestLock() && hasTenure());
+    boolean heldBack = call.hasAcquireLease() || (call.hasTestLock() && hasReclaimRight());
     if (heldBack && between && mayReopen()) {
       payload.release();
       onReply.onReply(REOPENING, Payload.EMPTY);
@@ -250,7 +251,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
                   && mayReopen();
           boolean repeats =
               Replies.code(reply) == ErrorCode.SESSION_ENDED
-                  && isPatient()
+                  && isHard()
                   && REPEATABLE.contains(call.getBodyCase());
           onReply.onReply(waits ? REOPENING : repeats ? UNANSWERED : reply, body);
         });
@@ -267,7 +268,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     long deadlineNs = nowNs() + timeoutNs;
     long aliveNs = aliveNs();
     MasterClient client = current;
-    Reply reply = between && hasTenure() ? ENDED : client.askAny(question, timeoutNs);
+    Reply reply = between && hasReclaimRight() ? ENDED : client.askAny(question, timeoutNs);
     while (Replies.code(reply) == ErrorCode.SESSION_ENDED && tryPause(aliveNs, deadlineNs)) {
       if (!between) {
         reply = current.askAny(question, deadlineNs - nowNs());
@@ -281,7 +282,8 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     count(mutation.getBodyCase());
     long deadlineNs = nowNs() + timeoutNs;
     long aliveNs = aliveNs();
-    // Once sent, a change can move only to an heir. Another session would execute it again (P11).
+    // Once sent, a change can move only to a reclaiming session. Another session would execute it
+    // again (P11).
     boolean waits = mayEndSoon();
     while (waits) {
       waits = tryPause(aliveNs, deadlineNs) && mayEndSoon();
@@ -307,18 +309,18 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   /** Whether calls wait without a deadline, and this mount can still get a session. */
-  boolean isPatient() {
-    return threads.waits().isPatient() && mayReopen();
+  boolean isHard() {
+    return threads.waits().isHard() && mayReopen();
   }
 
   /** Whether the mount keeps what it holds while its session is not renewed (P32). */
-  boolean hasTenure() {
-    return tenure != 0;
+  boolean hasReclaimRight() {
+    return reclaimRight != 0;
   }
 
-  private void setTenure(long next) {
-    tenure = next;
-    succession.expectHeir(next != 0);
+  private void setReclaimRight(long next) {
+    reclaimRight = next;
+    succession.expectReclaimer(next != 0);
   }
 
   private boolean mayReopen() {
@@ -360,7 +362,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    succession.expectHeir(false);
+    succession.expectReclaimer(false);
     LOG.info("requests to the master by kind: {}", asked);
     try {
       current.closeSession();
@@ -371,22 +373,23 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
   }
 
   private void reopen() {
-    MasterClient next = hasTenure() ? wired(current.next()) : newClient(masters());
+    MasterClient next = hasReclaimRight() ? wired(current.next()) : newClient(masters());
     user.reportThrough(next);
     OpenSession again = request.toBuilder().setFormerSession(current.session()).build();
     while (!closed) {
       next.alsoTry(moved);
       try {
-        SessionReply opened = next.openSession(again.toBuilder().setTenure(tenure).build(), TRY_NS);
+        SessionReply opened =
+            next.openSession(again.toBuilder().setReclaimRight(reclaimRight).build(), TRY_NS);
         // The session ages while the open inodes are reported (P13).
         long openedNs = nowNs();
         refused = false;
         LOG.info("session {} is open in place of the one that ended", opened.getSession());
         if (opened.getInherited() != 0) {
-          agent.deliver(() -> onHeirOpened(next, opened, openedNs));
+          agent.deliver(() -> onReclaimerOpened(next, opened, openedNs));
           return;
         }
-        giveUpEstate();
+        giveUpCourtesyState();
         succession.restart(opened.getSession());
         current = next;
         if (next.level() < FeatureLevel.THIRD) {
@@ -398,9 +401,10 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
       } catch (Outcome e) {
         boolean passes = e.code() == ErrorCode.TIMED_OUT || e.code() == ErrorCode.RESOURCE_BUSY;
         if (!passes) {
-          // Without its estate, the mount may yet get a session. Else no call may wait for one.
-          refused = !hasTenure() && threads.waits().isPatient();
-          giveUpEstate();
+          // Without its courtesy state, the mount may yet get a session. Else no call may wait for
+          // one.
+          refused = !hasReclaimRight() && threads.waits().isHard();
+          giveUpCourtesyState();
         }
         if (e.code() == ErrorCode.STALE_HANDLE) {
           LOG.error("this mount gets no session any more: {}", e.getMessage());
@@ -413,37 +417,37 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     }
   }
 
-  /** No heir will come. Returns when the user has dropped all that it had kept. */
-  private void giveUpEstate() {
-    if (!hasTenure()) {
+  /** No reclaiming session will come. Returns when the user has dropped all that it had kept. */
+  private void giveUpCourtesyState() {
+    if (!hasReclaimRight()) {
       return;
     }
     LOG.warn("session {} has left nothing: its locks and unsent work are lost", current.session());
     CompletableFuture<Void> dropped = new CompletableFuture<>();
     agent.deliver(() -> {
-      setTenure(0);
+      setReclaimRight(0);
       succession.restart(current.session());
-      user.onSessionEnded("it has no heir");
+      user.onSessionEnded("no session has reclaimed it");
       dropped.complete(null);
     });
     threads.waits().await(dropped, Waits.ENDLESS_NS);
   }
 
-  private void onHeirOpened(MasterClient heir, SessionReply opened, long openedNs) {
-    current = heir;
+  private void onReclaimerOpened(MasterClient reclaimer, SessionReply opened, long openedNs) {
+    current = reclaimer;
     user.onInherited(opened, openedNs, keepsWork -> onVerdict(opened, keepsWork));
-    heir.renewNow();
+    reclaimer.renewNow();
   }
 
-  private void onVerdict(SessionReply heir, boolean keepsWork) {
+  private void onVerdict(SessionReply reclaimer, boolean keepsWork) {
     if (keepsWork) {
-      LOG.info("session {} has claimed its file locks with success", heir.getSession());
+      LOG.info("session {} has claimed its file locks with success", reclaimer.getSession());
     } else {
       LOG.warn("another mount may have used a lock of this one, so all unsent work is lost");
       succession.restart(0);
     }
-    user.onResumed(heir, keepsWork);
-    succession.resume(heir.getSession());
+    user.onResumed(reclaimer, keepsWork);
+    succession.resume(reclaimer.getSession());
     verdictNs = nowNs();
     between = false;
   }
@@ -483,12 +487,12 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     }
 
     @Override
-    public void onTenure(long told) {
-      if (client == current && told != tenure) {
-        if (hasTenure() && user != null) {
-          user.onTenureEnded();
+    public void onReclaimRight(long told) {
+      if (client == current && told != reclaimRight) {
+        if (hasReclaimRight() && user != null) {
+          user.onReclaimRightEnded();
         }
-        setTenure(told);
+        setReclaimRight(told);
       }
     }
 
@@ -518,7 +522,7 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
       if (isCurrent()) {
         LOG.warn("the master has ended session {}: {}", client.session(), reason);
         between = true;
-        if (hasTenure()) {
+        if (hasReclaimRight()) {
           succession.pause();
           user.onExpired(client.session());
         } else {

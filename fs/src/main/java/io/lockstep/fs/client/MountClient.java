@@ -19,8 +19,8 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.fs.vfs.VfsOptions;
 import io.lockstep.replication.client.ReplicationClient;
 import io.lockstep.replication.session.Awaited;
+import io.lockstep.replication.session.ReclaimRight;
 import io.lockstep.replication.session.ReplicationOptions;
-import io.lockstep.replication.session.Tenure;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.GrowthTerms;
 import io.lockstep.wire.message.LostFile;
@@ -111,9 +111,9 @@ public final class MountClient {
             session.agent,
             times,
             rules.lockDelegation(),
-            session::isPatient,
-            session::hasTenure);
-    files.useTenure(new LockTenure());
+            session::isHard,
+            session::hasReclaimRight);
+    files.useReclaimRight(new LockReclaimRight());
     this.queue = behind == null ? null : new ChangeQueue(session, session.agent, behind);
     this.names = rules.names(session.threads.clock(), this::tell, queue);
     files.attributesListener(names::touched);
@@ -226,11 +226,9 @@ public final class MountClient {
     return locks;
   }
 
-  /**
-   * After an unmount, a patient mount waits here until all that it has accepted is sent or lost.
-   */
+  /** After an unmount, a hard mount waits here until all that it has accepted is sent or lost. */
   public void awaitSent() {
-    while (session.isPatient()
+    while (session.isHard()
         && ((queue != null && queue.hasUnsent())
             || files.hasUnsentWrites()
             || (session.isSilent() && files.hasUnsentTimes()))) {
@@ -267,10 +265,10 @@ public final class MountClient {
   }
 
   /** Lets the file locks decide about the bytes that are kept through an outage. Immutable. */
-  private final class LockTenure implements Tenure {
+  private final class LockReclaimRight implements ReclaimRight {
     @Override
     public boolean keepsWork() {
-      return session.hasTenure();
+      return session.hasReclaimRight();
     }
 
     @Override
@@ -334,15 +332,15 @@ public final class MountClient {
     }
 
     @Override
-    public void onInherited(SessionReply heir, long openedNs, Consumer<Boolean> verdict) {
-      files.onSessionInherited(heir, openedNs);
+    public void onInherited(SessionReply reclaimer, long openedNs, Consumer<Boolean> verdict) {
+      files.onSessionInherited(reclaimer, openedNs);
       locks
           .session()
           .onInherited(queue == null ? OptionalLong.empty() : queue.oldestChangeNs(), verdict);
     }
 
     @Override
-    public void onResumed(SessionReply heir, boolean keepsWork) {
+    public void onResumed(SessionReply reclaimer, boolean keepsWork) {
       if (!keepsWork) {
         files.onForfeited();
       }
@@ -350,14 +348,14 @@ public final class MountClient {
         queue.onInherited(keepsWork);
       }
       if (handover != null) {
-        handover.onSessionOpened(heir.getOrigin());
+        handover.onSessionOpened(reclaimer.getOrigin());
       }
     }
 
     @Override
-    public void onTenureEnded() {
-      files.onTenureEnded();
-      locks.session().onTenureEnded();
+    public void onReclaimRightEnded() {
+      files.onReclaimRightEnded();
+      locks.session().onReclaimRightEnded();
     }
 
     @Override

@@ -9,7 +9,7 @@ import io.lockstep.core.Range;
 import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.kernel.HeldNodes;
 import io.lockstep.fs.kernel.KernelCaches;
-import io.lockstep.fs.kernel.ThreadFate;
+import io.lockstep.fs.kernel.ThreadExitState;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.WaitingRequests;
@@ -105,12 +105,12 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
             options.keepSeconds(),
             () -> MountTable.mayHaveMountsBelow(options.mountPoint()),
             this::isKnown);
-    vfs.loans().watchThreads(this::exists);
+    vfs.cacheTimeouts().watchThreads(this::exists);
     this.programs =
         new WaitingPrograms(
             vfs.clock(),
             () -> FuseControl.isConnected(device()),
-            ThreadFate::of,
+            ThreadExitState::of,
             this::exists,
             new MachineShutdown(vfs.clock())::isUnderWay);
     this.operations =

@@ -127,7 +127,7 @@ final class LockOperations {
         frame.fences().beforeLock(handle, spec, action, () -> !locks.owesLoss(handle));
     long number = in.unique();
     boolean blocking = in.opcode() == KernelRequest.SETLKW && action != LockAction.UNLOCK;
-    Pending entry = defer(t, number, blocking || !vfs.waits().isPatient());
+    Pending entry = defer(t, number, blocking || !vfs.waits().isHard());
 
     Call call = new Call(number, t.memory().pid(), handle, spec, action, onGranted);
     LockOperation operation = null;

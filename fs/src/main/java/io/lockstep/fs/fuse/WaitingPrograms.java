@@ -3,7 +3,7 @@ package io.lockstep.fs.fuse;
 import io.lockstep.core.Clock;
 import io.lockstep.core.Times;
 import io.lockstep.fs.calls.CallWait;
-import io.lockstep.fs.kernel.ThreadFate;
+import io.lockstep.fs.kernel.ThreadExitState;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
@@ -22,7 +22,7 @@ final class WaitingPrograms {
 
   private final Clock clock;
   private final BooleanSupplier connected;
-  private final IntFunction<ThreadFate> fates;
+  private final IntFunction<ThreadExitState> fates;
   private final IntPredicate exists;
   private final BooleanSupplier shuttingDown;
 
@@ -41,7 +41,7 @@ final class WaitingPrograms {
   WaitingPrograms(
       Clock clock,
       BooleanSupplier connected,
-      IntFunction<ThreadFate> fates,
+      IntFunction<ThreadExitState> fates,
       IntPredicate exists,
       BooleanSupplier shuttingDown) {
     this.clock = clock;
@@ -61,8 +61,9 @@ final class WaitingPrograms {
 
   /** Whether a thread that got a signal at this time has to be let go. */
   boolean hasLeft(int thread, long signalledNs) {
-    ThreadFate fate = fates.apply(thread);
-    return fate == ThreadFate.KILLED || (fate == ThreadFate.UNSEEN && isOverdue(signalledNs));
+    ThreadExitState fate = fates.apply(thread);
+    return fate == ThreadExitState.KILLED
+        || (fate == ThreadExitState.UNSEEN && isOverdue(signalledNs));
   }
 
   private boolean isOverdue(long signalledNs) {
@@ -111,10 +112,10 @@ final class WaitingPrograms {
         return false;
       }
       int thread = request.pid();
-      ThreadFate fate = fates.apply(thread);
-      dying.set(index(thread), fate == ThreadFate.KILLED ? thread : 0);
-      if (fate != ThreadFate.UNSEEN) {
-        return fate == ThreadFate.KILLED;
+      ThreadExitState fate = fates.apply(thread);
+      dying.set(index(thread), fate == ThreadExitState.KILLED ? thread : 0);
+      if (fate != ThreadExitState.UNSEEN) {
+        return fate == ThreadExitState.KILLED;
       }
       if (request.opcode() == KernelRequest.READ && request.usesPages()) {
         // A failure in a page fault is SIGBUS. But a read ahead may outlive its program.

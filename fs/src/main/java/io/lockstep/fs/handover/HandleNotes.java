@@ -8,8 +8,8 @@ import java.util.List;
 
 /**
  * Keeps the open files of a mount for its successor (P17), where there is no kernel whose requests
- * could be kept, as in the simulator. The caller does what {@link Requests} and {@link Watch} do in
- * a real mount. Confined to the threads of one process of the mount.
+ * could be kept, as in the simulator. The caller does what {@link Requests} and {@link
+ * HandoverWatch} do in a real mount. Confined to the threads of one process of the mount.
  */
 public final class HandleNotes {
   private final EntryLog log;
@@ -39,7 +39,7 @@ public final class HandleNotes {
 
   /** A write, flush or fsync begins. The caller runs the result when it has the answer. */
   public Runnable enter(long handle) {
-    KeptFile kept = handles.enter(handle);
+    OpenFileNotes kept = handles.enter(handle);
     return kept == null ? () -> {} : () -> handles.leave(kept);
   }
 

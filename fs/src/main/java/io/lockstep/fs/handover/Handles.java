@@ -33,12 +33,12 @@ final class Handles {
 
   private final Vfs vfs;
   private final EntryLog log;
-  private final Map<Long, KeptFile> files = new ConcurrentHashMap<>();
+  private final Map<Long, OpenFileNotes> files = new ConcurrentHashMap<>();
 
-  private final Map<Long, Set<KeptFile>> byInode = new ConcurrentHashMap<>();
+  private final Map<Long, Set<OpenFileNotes>> byInode = new ConcurrentHashMap<>();
 
   /** The files whose notes may say that writes are unsent or unsynced. */
-  private final Set<KeptFile> written = ConcurrentHashMap.newKeySet();
+  private final Set<OpenFileNotes> written = ConcurrentHashMap.newKeySet();
 
   private final ClosedFileNotes closed;
   private final AtomicLong storableFills = new AtomicLong();
@@ -75,10 +75,10 @@ final class Handles {
               : found;
       try {
         reopen(kept);
-        log.put(KeptFile.entry(kept));
+        log.put(OpenFileNotes.entry(kept));
       } catch (Outcome e) {
         LOG.warn("inode {} is open no more: {}", kept.getInode(), e.getMessage());
-        log.remove(KeptFile.entry(kept));
+        log.remove(OpenFileNotes.entry(kept));
       }
     }
     // Only now, because a descriptor that was open at a loss also reports it early.
@@ -141,21 +141,21 @@ final class Handles {
     if (kept.hasHolder()) {
       vfs.locks().inherited().put(kept.getHandle(), kept.getHolder());
     }
-    add(kept.getHandle(), new KeptFile(file, kept, log));
+    add(kept.getHandle(), new OpenFileNotes(file, kept, log));
   }
 
-  private void add(long handle, KeptFile kept) {
+  private void add(long handle, OpenFileNotes kept) {
     files.put(handle, kept);
     byInode.compute(
         kept.file.inode(),
         (_, others) -> {
-          Set<KeptFile> all = others == null ? ConcurrentHashMap.newKeySet() : others;
+          Set<OpenFileNotes> all = others == null ? ConcurrentHashMap.newKeySet() : others;
           all.add(kept);
           return all;
         });
   }
 
-  private Set<KeptFile> handlesOf(long inode) {
+  private Set<OpenFileNotes> handlesOf(long inode) {
     return byInode.getOrDefault(inode, Set.of());
   }
 
@@ -193,7 +193,7 @@ final class Handles {
   }
 
   void onLockHolder(long handle, LockHolder holder) {
-    KeptFile kept = files.get(handle);
+    OpenFileNotes kept = files.get(handle);
     if (kept != null) {
       kept.noteHolder(holder);
     }
@@ -224,14 +224,14 @@ final class Handles {
             .setProgram(file.mode().program())
             .setWriter(file.descriptor().writer())
             .build();
-    log.put(KeptFile.entry(kept));
-    KeptFile opened = new KeptFile(file, kept, log);
+    log.put(OpenFileNotes.entry(kept));
+    OpenFileNotes opened = new OpenFileNotes(file, kept, log);
     add(handle, opened);
     refresh(opened);
   }
 
   void onReleased(long handle) {
-    KeptFile kept = files.remove(handle);
+    OpenFileNotes kept = files.remove(handle);
     if (kept != null) {
       // Its notes may be the only ones that know of these writes.
       refresh(kept);
@@ -247,39 +247,39 @@ final class Handles {
 
   void onDirectoryOpened(long handle, long inode, long request) {
     KeptHandle.Builder kept = directory(handle).setUser(vfs.directories().user(handle));
-    log.put(KeptFile.entry(kept.setInode(inode).setRequest(request).build()));
+    log.put(OpenFileNotes.entry(kept.setInode(inode).setRequest(request).build()));
   }
 
   void onDirectoryReleased(long handle) {
-    log.remove(KeptFile.entry(directory(handle).build()));
+    log.remove(OpenFileNotes.entry(directory(handle).build()));
   }
 
   private static KeptHandle.Builder directory(long handle) {
     return KeptHandle.newBuilder().setDirectory(true).setHandle(handle);
   }
 
-  /** See {@link KeptFile#enter}. Null if the handle is not open. */
-  @Nullable KeptFile enter(long handle) {
-    KeptFile kept = files.get(handle);
+  /** See {@link OpenFileNotes#enter}. Null if the handle is not open. */
+  @Nullable OpenFileNotes enter(long handle) {
+    OpenFileNotes kept = files.get(handle);
     if (kept != null) {
       kept.enter();
     }
     return kept;
   }
 
-  void leave(KeptFile kept) {
+  void leave(OpenFileNotes kept) {
     kept.leave();
     refresh(kept);
     if (!kept.isAtRisk()) {
       // A sync covers the writes of all descriptors.
-      handlesOf(kept.file.inode()).stream().filter(KeptFile::isAtRisk).forEach(this::refresh);
+      handlesOf(kept.file.inode()).stream().filter(OpenFileNotes::isAtRisk).forEach(this::refresh);
       closed.refresh(kept.file.inode());
     }
   }
 
   /** Notes which writes have been sent or synced meanwhile. */
   void refreshWritten() {
-    for (KeptFile kept : List.copyOf(written)) {
+    for (OpenFileNotes kept : List.copyOf(written)) {
       written.remove(kept);
       refresh(kept);
     }
@@ -294,7 +294,7 @@ final class Handles {
 
   /** A read has filled pages. */
   void onFilled(long handle) {
-    KeptFile kept = files.get(handle);
+    OpenFileNotes kept = files.get(handle);
     if (kept != null && !kept.file.content().storableBasis().equals(Token.NONE)) {
       storableFills.incrementAndGet();
       refreshBasis(kept);
@@ -302,9 +302,9 @@ final class Handles {
   }
 
   /** The pages outlive each single handle. */
-  private void refreshBasis(KeptFile kept) {
+  private void refreshBasis(OpenFileNotes kept) {
     if (kept.hasOldBasis()) {
-      handlesOf(kept.file.inode()).forEach(KeptFile::noteBasis);
+      handlesOf(kept.file.inode()).forEach(OpenFileNotes::noteBasis);
     }
   }
 
@@ -315,7 +315,7 @@ final class Handles {
 
   private Token basisOf(long inode) {
     return handlesOf(inode).stream()
-        .map(KeptFile::notedBasis)
+        .map(OpenFileNotes::notedBasis)
         .reduce(Token.NONE, WriterTokens::newer);
   }
 
@@ -329,7 +329,7 @@ final class Handles {
     return storableFills.get();
   }
 
-  private void refresh(KeptFile kept) {
+  private void refresh(OpenFileNotes kept) {
     refreshBasis(kept);
     long losses = kept.file.content().losses();
     if (!kept.covers(losses)) {

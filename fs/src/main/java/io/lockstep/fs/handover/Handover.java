@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
  * take the same steps:
  *
  * <ol>
- *   <li>{@link #first}, or {@link #inherit}, which returns when the predecessor and its loans have
- *       ended.
+ *   <li>{@link #first}, or {@link #inherit}, which returns when the predecessor and its cached
+ *       entries have ended.
  *   <li>Open a session with {@link #naming}. It replaces that of the predecessor.
  *   <li>Make a vfs with {@link #options}, and {@link #restore} handles and locks in it.
  *   <li>Pass on the events of the session, and {@link #mount}.
@@ -70,7 +70,7 @@ public final class Handover implements AutoCloseable {
 
   // Set once, by restore and mount.
   private Requests requests;
-  private Watch watch;
+  private HandoverWatch watch;
   private CompletableFuture<Void> locksReported;
   private List<Runnable> whenMounted;
   private KeeperWatch keepers;
@@ -123,7 +123,7 @@ public final class Handover implements AutoCloseable {
     try {
       Takeover takeover = new Takeover(memory, log, device);
       Takeover.Left left = takeover.run();
-      taken.awaitLoans(LockSupport::parkNanos);
+      taken.awaitCacheTimeouts(LockSupport::parkNanos);
       return new Handover(memory, log, left, new Inherited(device, takeover, syncDevice), keeper);
     } catch (Device.Unmounted e) {
       keeper.process().destroy();
@@ -213,7 +213,7 @@ public final class Handover implements AutoCloseable {
             .map(handles::inheritStores)
             .toList();
     requests = new Requests(memory, log, handles, left, master);
-    watch = new Watch(memory.successor(), requests, handles, shortcuts, unsent, finish);
+    watch = new HandoverWatch(memory.successor(), requests, handles, shortcuts, unsent, finish);
   }
 
   /** Locks belong to a session of this origin from now on. */

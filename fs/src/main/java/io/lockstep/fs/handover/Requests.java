@@ -87,7 +87,7 @@ final class Requests implements Journal {
     gate.open();
   }
 
-  /** See {@link Once#number}. Does nothing on a thread without a slot. */
+  /** See {@link ExactlyOnce#number}. Does nothing on a thread without a slot. */
   static Request number(MasterClient master, Request change) throws Outcome {
     Turn turn = CURRENT.get();
     return turn == null ? change : turn.once.number(master, change);
@@ -192,16 +192,16 @@ final class Requests implements Journal {
   /** A slot while a thread has it. Confined to that thread. */
   private final class Turn implements Slot {
     private final RequestSlot slot;
-    private final Once once;
+    private final ExactlyOnce once;
     private final List<Runnable> afterAnswer = new ArrayList<>();
     private boolean inherited;
 
     /** The file of the current request, if that may report a loss. */
-    private @Nullable KeptFile entered;
+    private @Nullable OpenFileNotes entered;
 
     Turn(RequestSlot slot, boolean inherited) {
       this.slot = slot;
-      this.once = new Once(slot);
+      this.once = new ExactlyOnce(slot);
       this.inherited = inherited;
     }
 

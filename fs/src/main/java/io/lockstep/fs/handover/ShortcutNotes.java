@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.calls.Shortcuts;
-import io.lockstep.fs.vfs.KernelLoans;
+import io.lockstep.fs.vfs.KernelCacheTimeouts;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
@@ -15,11 +15,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Notes the {@link Shortcuts} of a process for its successor (P17). The successor need not know
- * what was lent, because it can wait until all loans have ended. It cannot replace what was held,
- * so it ends the mount if anything was. Before an upgrade, a process takes no new shortcuts.
+ * what was lent, because it can wait until all cached entries have expired. It cannot replace what
+ * was held, so it ends the mount if anything was. Before an upgrade, a process takes no new
+ * shortcuts.
  *
  * <pre>
- *   end of the last loan 8 | whether anything is held 8 | {@link QueueNotes}
+ *   end of the last cached entry 8 | whether anything is held 8 | {@link QueueNotes}
  * </pre>
  *
  * <p>Zeros, which an earlier release leaves, say that there is nothing. Guarded by its own lock.
@@ -28,7 +29,7 @@ public final class ShortcutNotes implements Shortcuts {
   private static final int WORDS_BYTES = 2 * Long.BYTES;
   public static final int BYTES = WORDS_BYTES + QueueNotes.BYTES;
 
-  private final Word loansEndNs;
+  private final Word cacheTimeoutsEndNs;
   private final Word held;
   private final ByteBuffer queueMemory;
   private final LongSupplier nowNs;
@@ -59,7 +60,7 @@ public final class ShortcutNotes implements Shortcuts {
    * @param afterAnswer runs a task when the kernel has the answer to the calling thread's request
    */
   public ShortcutNotes(ByteBuffer memory, LongSupplier nowNs, Executor afterAnswer) {
-    this.loansEndNs = new Word(memory, 0);
+    this.cacheTimeoutsEndNs = new Word(memory, 0);
     this.held = new Word(memory, 1);
     this.queueMemory = memory.slice(WORDS_BYTES, QueueNotes.BYTES);
     this.nowNs = nowNs;
@@ -80,19 +81,19 @@ public final class ShortcutNotes implements Shortcuts {
   }
 
   /**
-   * Waits until the kernel uses no loan of an earlier process. Until then, the leases of the old
-   * session must hold back the changes of other mounts, and this mount must change nothing.
+   * Waits until the kernel uses no cached entry of an earlier process. Until then, the leases of
+   * the old session must hold back the changes of other mounts, and this mount must change nothing.
    *
    * @param pause waits for up to so many nanoseconds
    */
-  public void awaitLoans(LongConsumer pause) {
-    while (loansLeftNs() > 0) {
-      pause.accept(loansLeftNs());
+  public void awaitCacheTimeouts(LongConsumer pause) {
+    while (cacheTimeoutsLeftNs() > 0) {
+      pause.accept(cacheTimeoutsLeftNs());
     }
   }
 
-  private long loansLeftNs() {
-    long endNs = loansEndNs.get();
+  private long cacheTimeoutsLeftNs() {
+    long endNs = cacheTimeoutsEndNs.get();
     return endNs == 0 ? 0 : Math.max(0, endNs - nowNs.getAsLong());
   }
 
@@ -103,7 +104,7 @@ public final class ShortcutNotes implements Shortcuts {
 
   /** Whether a successor could go on at once. */
   public boolean isClear() {
-    return loansLeftNs() == 0 && !isHolding();
+    return cacheTimeoutsLeftNs() == 0 && !isHolding();
   }
 
   /** While new shortcuts are refused, the earlier ones end by themselves within a few seconds. */
@@ -121,7 +122,7 @@ public final class ShortcutNotes implements Shortcuts {
     }
     synchronized (lock) {
       if (!refusing) {
-        loansEndNs.set(nowNs.getAsLong() + KernelLoans.LOAN_NS_MAX);
+        cacheTimeoutsEndNs.set(nowNs.getAsLong() + KernelCacheTimeouts.CACHED_ENTRY_NS_MAX);
       }
       return !refusing;
     }

@@ -213,7 +213,7 @@ final class BypassedPages {
   boolean tryPatiently(BooleanSupplier attempt) {
     while (!attempt.getAsBoolean()) {
       OperationLog.phase("pages");
-      if (!vfs.waits().isPatient() || !isContentAwaited()) {
+      if (!vfs.waits().isHard() || !isContentAwaited()) {
         return false;
       }
       do {
@@ -233,7 +233,7 @@ final class BypassedPages {
   }
 
   private long leftNs() {
-    if (vfs.waits().isPatient()) {
+    if (vfs.waits().isHard()) {
       return vfs.options().operationNs();
     }
 

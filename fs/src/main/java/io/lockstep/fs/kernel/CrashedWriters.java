@@ -68,7 +68,7 @@ final class CrashedWriters {
     boolean crashed =
         hidden
             ? locks.mayHold(file.inode(), owner)
-            : isAtRisk(file) && ThreadFate.of(thread) == ThreadFate.KILLED;
+            : isAtRisk(file) && ThreadExitState.of(thread) == ThreadExitState.KILLED;
     synchronized (this) {
       forget(file);
       if (hidden || crashed) {

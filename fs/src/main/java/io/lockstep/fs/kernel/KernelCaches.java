@@ -9,7 +9,7 @@ import io.lockstep.fs.snapshots.ShownInodes;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.InlineXattr;
-import io.lockstep.fs.vfs.KernelLoans;
+import io.lockstep.fs.vfs.KernelCacheTimeouts;
 import io.lockstep.fs.vfs.LockOut;
 import io.lockstep.fs.vfs.OpenFile;
 import io.lockstep.fs.vfs.OpenMode;
@@ -102,7 +102,7 @@ public final class KernelCaches {
     // Reads of a descriptor that lost a lock must fail, so the kernel may not answer them from its
     // pages.
     vfs.locks().onLost(inode -> kernel.drop(node(inode)));
-    vfs.loans().onOutdated(inode -> owners.dropAttributes(node(inode)));
+    vfs.cacheTimeouts().onOutdated(inode -> owners.dropAttributes(node(inode)));
   }
 
   public KernelOwners owners() {
@@ -152,12 +152,12 @@ public final class KernelCaches {
   // ---- names and attributes
 
   public Answer lookup(int thread, long parent, ByteString name) throws Outcome {
-    vfs.loans().onQuestion(thread);
+    vfs.cacheTimeouts().onQuestion(thread);
     if (name.equals(SELF)) {
       // The kernel has a file handle of a node that it has forgotten.
       return entry(parent, vfs.byHandle(inode(parent)));
     }
-    vfs.loans().onPassed(inode(parent));
+    vfs.cacheTimeouts().onPassed(inode(parent));
     Attributes found = vfs.lookup(inode(parent), name);
     if (name.equals(PARENT)) {
       return entry(node(found.getInode()), found);
@@ -166,7 +166,7 @@ public final class KernelCaches {
     mappings.onFound(inode(parent), name, found.getInode(), 0);
     long node = nodeIn(thread, parent, found);
     if (found.getType() == FileType.DIRECTORY && node == node(found.getInode())) {
-      vfs.loans().onFound(inode(parent), name, found.getInode());
+      vfs.cacheTimeouts().onFound(inode(parent), name, found.getInode());
     }
     if (moved.isWatched(parent)) {
       owners.dropAttributes(parent);
@@ -183,8 +183,8 @@ public final class KernelCaches {
    * @param readsOn whether a program reads behind the end that the kernel knows
    */
   public Answer attributes(int thread, long node, boolean readsOn) throws Outcome {
-    vfs.loans().onQuestion(thread);
-    vfs.loans().awaitRightNames(lender(node));
+    vfs.cacheTimeouts().onQuestion(thread);
+    vfs.cacheTimeouts().awaitRightNames(lender(node));
     if (!readsOn) {
       vfs.files().countBlocks(inode(node));
     }
@@ -267,7 +267,7 @@ public final class KernelCaches {
   public ByteString accessAcl(long node) throws Outcome {
     Attributes found = vfs.attributes(inode(node));
     acls.onGiven(node, found.getAccessAcl());
-    if (vfs.loans().hasOtherAcl(found)) {
+    if (vfs.cacheTimeouts().hasOtherAcl(found)) {
       owners.dropAttributes(node);
     }
     return found.getAccessAcl();
@@ -315,14 +315,15 @@ public final class KernelCaches {
 
   public void removeDirectory(Caller caller, long parent, ByteString name) throws Outcome {
     vfs.removeDirectory(caller, inode(parent), name);
-    vfs.loans().onRemoved(lender(parent), name);
+    vfs.cacheTimeouts().onRemoved(lender(parent), name);
   }
 
   public void rename(int thread, Caller caller, Name from, Name to, RenameMode mode)
       throws Outcome {
-    vfs.loans().onQuestion(thread);
-    KernelLoans.Rename lent =
-        vfs.loans().beginRename(lender(from.parent), from.name, lender(to.parent), to.name, mode);
+    vfs.cacheTimeouts().onQuestion(thread);
+    KernelCacheTimeouts.Rename lent =
+        vfs.cacheTimeouts()
+            .beginRename(lender(from.parent), from.name, lender(to.parent), to.name, mode);
     RenameEntryReply done = null;
     try {
       done = vfs.rename(caller, inode(from.parent), from.name, inode(to.parent), to.name, mode);

@@ -61,10 +61,10 @@ public final class KernelOwners {
   }
 
   private final Map<Long, Doubt> doubts = new LinkedHashMap<>(16, 0.75f, true);
-  private final ToldOwners told;
+  private final ReportedOwners told;
   private final Mount mount;
 
-  KernelOwners(ToldOwners told, Mount mount) {
+  KernelOwners(ReportedOwners told, Mount mount) {
     this.told = told;
     this.mount = mount;
   }
@@ -72,7 +72,7 @@ public final class KernelOwners {
   static KernelOwners of(Vfs vfs, KernelCache kernel, Nodes nodes, LongPredicate known) {
     LongPredicate open = node -> vfs.files().mayBeOpen(nodes.inode(node));
     return new KernelOwners(
-        new ToldOwners(PAGES_MAX, vfs.options().process() <= 1, known, open),
+        new ReportedOwners(PAGES_MAX, vfs.options().process() <= 1, known, open),
         new Mount() {
           @Override
           public Attributes attributes(long node) throws Outcome {

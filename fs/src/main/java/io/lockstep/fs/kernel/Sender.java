@@ -27,7 +27,7 @@ enum Sender {
   private static final int RWF_APPEND = 0x10;
 
   /** A second or more. A thread that waits for its write falls asleep once it gets a processor. */
-  private static final int PATIENT_TRIES = 20_000;
+  private static final int HARD_TRIES = 20_000;
 
   /** The five forms of write(2), and io_submit(2). Not io_uring, which truncates, too. */
   private static final Set<String> WRITES =
@@ -63,7 +63,7 @@ enum Sender {
 
   /** Whether /proc shows that the thread waits in pwritev2(2) with RWF_APPEND. */
   static boolean isAppending(int thread) {
-    String[] call = systemCallWithArguments(thread, PATIENT_TRIES);
+    String[] call = systemCallWithArguments(thread, HARD_TRIES);
     return call[0].equals(PWRITEV2)
         && (Long.parseUnsignedLong(call[6].substring("0x".length()), 16) & RWF_APPEND) != 0;
   }

@@ -60,7 +60,7 @@ final class Timeouts {
     }
     double seconds =
         isPlain(node) && !acls.mayHaveOther(node, shown.getAccessAcl())
-            ? vfs.loans().lend(shown) / 1e9
+            ? vfs.cacheTimeouts().lend(shown) / 1e9
             : 0;
     return node == Nodes.ROOT ? Math.min(seconds, ROOT_SECONDS) : seconds;
   }
@@ -70,7 +70,9 @@ final class Timeouts {
       return new Entry(looseSeconds, looseSeconds);
     }
     long nameNs =
-        isPlain(parent) ? vfs.loans().lendName(thread, nodes.inode(parent), name, shown) : 0;
+        isPlain(parent)
+            ? vfs.cacheTimeouts().lendName(thread, nodes.inode(parent), name, shown)
+            : 0;
     if (nameNs > 0) {
       // Without attributes the thread asks again at once, which shows when the name's time began.
       return new Entry(nameNs / 1e9, 0);

@@ -5,7 +5,7 @@
  *
  * <p>This package acts on requests of the kernel. What a recalled lease takes back from the kernel
  * is with that lease: pages in {@code replication.pages}, attributes in {@link
- * io.lockstep.fs.vfs.KernelLoans}.
+ * io.lockstep.fs.vfs.KernelCacheTimeouts}.
  *
  * <p>What each class relies on in the kernel, with the place in its source. It holds in Linux 5.15,
  * 6.1 and 6.12, unless noted.
@@ -25,8 +25,8 @@
  *       fuse_readahead}, {@code fuse_fill_write_pages}).
  *   <li>{@code Write.Route}: Only direct reads and writes name a lock owner ({@code
  *       fuse_send_read}, {@code fuse_send_write}).
- *   <li>{@code KeptPages}, {@code PagedFiles}: An open empties the pages after its answer, unless
- *       it may keep them ({@code fuse_open}).
+ *   <li>{@code PageRetention}, {@code PagedFiles}: An open empties the pages after its answer,
+ *       unless it may keep them ({@code fuse_open}).
  *   <li>{@code SharedMappings}: It sends no request for a mapping or a store, and maps the pages
  *       that it has ({@code fuse_file_mmap}, {@code fuse_page_mkwrite}).
  *   <li>{@code KernelWrites}: RWF_APPEND sets the offset to the size that it knows, and is not

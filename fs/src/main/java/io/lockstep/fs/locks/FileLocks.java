@@ -55,7 +55,7 @@ public final class FileLocks implements SessionEvents {
 
   private final Agent agent;
   private final Times times;
-  private final BooleanSupplier patient;
+  private final BooleanSupplier hard;
   private final LockSession session;
   private final LockQuestions questions;
   private final HeldLocks held = new HeldLocks();
@@ -72,17 +72,17 @@ public final class FileLocks implements SessionEvents {
   }
 
   /**
-   * @param patient whether requests wait for lockd without a deadline
-   * @param tenured whether the locks outlast an outage (P32)
+   * @param hard whether requests wait for lockd without a deadline
+   * @param reclaimable whether the locks outlast an outage (P32)
    */
   public FileLocks(
       Peer lockd,
       Agent agent,
       Times times,
       LockDelegationRules rules,
-      BooleanSupplier patient,
-      BooleanSupplier tenured) {
-    this.patient = patient;
+      BooleanSupplier hard,
+      BooleanSupplier reclaimable) {
+    this.hard = hard;
     this.agent = agent;
     this.times = times;
     this.questions = new LockQuestions(lockd, agent, times);
@@ -94,7 +94,7 @@ public final class FileLocks implements SessionEvents {
             lockd,
             agent,
             times,
-            tenured,
+            reclaimable,
             new LockSession.Parts(held, abandoned, requests, delegated, this::failAll));
     agent.deliver(this::tick);
   }
@@ -166,7 +166,7 @@ public final class FileLocks implements SessionEvents {
       held.useHandle(handle, spec.inode());
     }
     long deadlineNs =
-        blocking || patient.getAsBoolean() ? Long.MAX_VALUE : nowNs() + times.operationNs();
+        blocking || hard.getAsBoolean() ? Long.MAX_VALUE : nowNs() + times.operationNs();
     LockOperation operation = new LockOperation(spec, action, blocking, handle, deadlineNs, done);
     operation.user = userOf.applyAsInt(handle);
     agent.deliver(() -> begin(operation));
@@ -237,15 +237,15 @@ public final class FileLocks implements SessionEvents {
 
   /**
    * Ends a wait. The operation is answered INTERRUPTED, or OK if the lock was granted before, or
-   * IO_ERROR if lockd does not say which within the time of an operation. With a tenure, it waits
-   * for lockd, because giving up costs the owner its locks.
+   * IO_ERROR if lockd does not say which within the time of an operation. With a reclaim right, it
+   * waits for lockd, because giving up costs the owner its locks.
    */
   public void interrupt(LockOperation operation) {
     agent.deliver(() -> {
       if (operation.id == 0) {
         operation.interrupted = true;
       } else if (operation.isLock() && !operation.isDone()) {
-        if (!session.hasTenure()) {
+        if (!session.hasReclaimRight()) {
           operation.deadlineNs = Math.min(operation.deadlineNs, nowNs() + times.operationNs());
         }
         requests.cancel(operation);
@@ -263,7 +263,7 @@ public final class FileLocks implements SessionEvents {
     test(spec, action, () -> true, onFound);
   }
 
-  /** The same. A patient mount asks until lockd answers, or the answer is no longer wanted. */
+  /** The same. A hard mount asks until lockd answers, or the answer is no longer wanted. */
   public void test(
       LockSpec spec,
       LockAction action,
@@ -276,7 +276,7 @@ public final class FileLocks implements SessionEvents {
           spec,
           action,
           (code, found) -> {
-            if (LockRequests.isTemporary(code) && patient.getAsBoolean() && wanted.getAsBoolean()) {
+            if (LockRequests.isTemporary(code) && hard.getAsBoolean() && wanted.getAsBoolean()) {
               agent.schedule(RETRY_NS, () -> test(spec, action, wanted, onFound));
             } else {
               onFound.accept(code, found);
@@ -310,10 +310,10 @@ public final class FileLocks implements SessionEvents {
       answer(operation, ErrorCode.INTERRUPTED);
     } else if (!session.isValid()
         && operation.isLock()
-        && (patient.getAsBoolean() || operation.sessionWaitNs < times.operationNs())) {
+        && (hard.getAsBoolean() || operation.sessionWaitNs < times.operationNs())) {
       operation.sessionWaitNs += RETRY_NS / 10;
       beginLater(operation);
-    } else if (!session.isValid() && !session.hasTenure()) {
+    } else if (!session.isValid() && !session.hasReclaimRight()) {
       answer(operation, ErrorCode.IO_ERROR);
 
     } else if (operation.isLock() && abandoned.isReleasing(operation.spec.key())) {
@@ -357,7 +357,8 @@ public final class FileLocks implements SessionEvents {
     SetLockReply body = reply.getSetLock();
     LockdPosition at = session.seen(body.getLockdTerm(), body.getPosition());
     boolean former = body.getLockdTerm() != 0 && body.getLockdTerm() < session.term();
-    boolean paused = session.hasTenure() && (code == ErrorCode.SESSION_ENDED || !session.isValid());
+    boolean paused =
+        session.hasReclaimRight() && (code == ErrorCode.SESSION_ENDED || !session.isValid());
     if (LockRequests.isTemporary(code) || former || paused) {
       requests.again(operation, RETRY_NS);
     } else if (code.isOk() && body.getWaiting()) {

@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides whether the file locks of a mount still hold, from the events of its session.
  *
- * <p>Without a tenure, they are lost when the session was not renewed in time (P13). With one, they
- * only pause. They go on when the session is renewed, or when lockd grants the claim of its heir
- * (P32). In both cases, a new lockd first gets a report (P5).
+ * <p>Without a reclaim right, they are lost when the session was not renewed in time (P13). With
+ * one, they only pause. They go on when the session is renewed, or when lockd grants the claim of
+ * its reclaiming session (P32). In both cases, a new lockd first gets a report (P5).
  *
  * <p>Confined to the agent of its {@link FileLocks}, but for {@link #hasLostSince}.
  */
@@ -45,12 +45,12 @@ public final class LockSession {
       Runnable failAll) {}
 
   /** Who waits for the outcome of a claim, and since when changes of names are unsent. */
-  private record Heir(OptionalLong queuedNs, Consumer<Boolean> verdict) {}
+  private record Reclaimer(OptionalLong queuedNs, Consumer<Boolean> verdict) {}
 
   private final Peer lockd;
   private final Agent agent;
   private final Times times;
-  private final BooleanSupplier tenured;
+  private final BooleanSupplier reclaimable;
   private final Parts parts;
   private final SessionClock life;
   private final LockReclaim reclaim;
@@ -79,13 +79,13 @@ public final class LockSession {
   /** Whether a claimed lock was lost since the last verdict. */
   private boolean mustForfeit;
 
-  private @Nullable Heir heir;
+  private @Nullable Reclaimer reclaimer;
 
-  LockSession(Peer lockd, Agent agent, Times times, BooleanSupplier tenured, Parts parts) {
+  LockSession(Peer lockd, Agent agent, Times times, BooleanSupplier reclaimable, Parts parts) {
     this.lockd = lockd;
     this.agent = agent;
     this.times = times;
-    this.tenured = tenured;
+    this.reclaimable = reclaimable;
     this.parts = parts;
     this.reclaim = new LockReclaim(lockd, agent, times, this::onRefused, this::onReclaimed);
     this.life = new SessionClock(times, nowNs());
@@ -98,8 +98,8 @@ public final class LockSession {
     return life.isValid(nowNs());
   }
 
-  boolean hasTenure() {
-    return tenured.getAsBoolean();
+  boolean hasReclaimRight() {
+    return reclaimable.getAsBoolean();
   }
 
   /** The newest term of lockd that this mount has heard of. */
@@ -123,7 +123,7 @@ public final class LockSession {
 
   /** Whether an outcome of that position may belong to a session that has expired. */
   boolean mayBeOutdated(LockdPosition at) {
-    return hasTenure() && (!isValid() || at.compareTo(claimedAt) <= 0);
+    return hasReclaimRight() && (!isValid() || at.compareTo(claimedAt) <= 0);
   }
 
   /** An owner is about to release or weaken its locks within this range. */
@@ -151,7 +151,7 @@ public final class LockSession {
   }
 
   void onTick() {
-    if (!life.hasEnded() && !isValid() && !hasTenure()) {
+    if (!life.hasEnded() && !isValid() && !hasReclaimRight()) {
       loseAll();
     }
   }
@@ -168,7 +168,7 @@ public final class LockSession {
     if (late && isValid()) {
       parts.abandoned.release();
     }
-    boolean reports = life.hasEnded() ? heir != null : isValid() || hasTenure();
+    boolean reports = life.hasEnded() ? reclaimer != null : isValid() || hasReclaimRight();
     if (reports && term > reclaim.term()) {
       if (cleared) {
         loseAll();
@@ -201,9 +201,9 @@ public final class LockSession {
       life.onOpened(renewedNs);
 
       claim = 0;
-      judge(heir);
+      judge(reclaimer);
     }
-    if (isValid() || hasTenure()) {
+    if (isValid() || hasReclaimRight()) {
       life.extend(renewedNs);
     }
     inheriting = false;
@@ -214,7 +214,7 @@ public final class LockSession {
   }
 
   /** The message about the cleared locks may be lost, so lockd is asked which are left. */
-  public void onTenureEnded() {
+  public void onReclaimRightEnded() {
     if (!isValid() || reclaim.isUnderWay() || reclaim.term() == 0) {
       loseAll();
       return;
@@ -243,7 +243,7 @@ public final class LockSession {
   }
 
   private void pause() {
-    heir = null;
+    reclaimer = null;
     life.onEnded();
     reclaim.reset();
     parts.delegated.clear();
@@ -259,30 +259,30 @@ public final class LockSession {
     onRefused(List.copyOf(parts.held.keys()));
   }
 
-  // ---- an heir (P32)
+  // ---- a reclaiming session (P32)
 
   public void onExpired(long session) {
-    // An heir whose claim was not granted has held nothing.
+    // A reclaiming session whose claim was not granted has held nothing.
     claim = claim == 0 ? session : claim;
     released.onExpired(session, nowNs());
     pause();
   }
 
   /**
-   * The claim follows the first renewal of the heir.
+   * The claim follows the first renewal of the reclaiming session.
    *
    * @param queuedNs when the oldest unsent change of names was accepted
    * @param verdict gets whether the unsent work may go on: any lock may have guarded any of it
    */
   public void onInherited(OptionalLong queuedNs, Consumer<Boolean> verdict) {
-    heir = new Heir(queuedNs, verdict);
+    reclaimer = new Reclaimer(queuedNs, verdict);
   }
 
-  private void judge(Heir waiting) {
+  private void judge(Reclaimer waiting) {
     Consumer<Boolean> tell =
         kept -> {
-          if (waiting.equals(heir)) {
-            heir = null;
+          if (waiting.equals(reclaimer)) {
+            reclaimer = null;
             mustForfeit = false;
             if (!kept) {
               lostNs = nowNs();
@@ -298,7 +298,7 @@ public final class LockSession {
     }
   }
 
-  /** See {@link io.lockstep.replication.session.Tenure#mayArriveLate}. */
+  /** See {@link io.lockstep.replication.session.ReclaimRight#mayArriveLate}. */
   public void mayArriveLate(long acceptedNs, long endedInTerm, Consumer<Boolean> then) {
     askAboutReleases(acceptedNs, endedInTerm, _ -> true, then);
   }
@@ -310,7 +310,7 @@ public final class LockSession {
   private void askAboutReleases(
       long acceptedNs, long endedInTerm, LongPredicate files, Consumer<Boolean> then) {
     ReclaimLocks.Builder question = released.question(acceptedNs, endedInTerm, files);
-    if (question == null || question.getLocksCount() == 0 || !hasTenure()) {
+    if (question == null || question.getLocksCount() == 0 || !hasReclaimRight()) {
       then.accept(question != null && question.getLocksCount() == 0);
       return;
     }

@@ -148,7 +148,7 @@ public final class LeasedNames {
   /** What {@link #expireSome} has yet to give up. */
   private final ArrayDeque<Directory> expired = new ArrayDeque<>();
 
-  private final LentAttributes lent;
+  private final KernelCachedAttributes lent;
   private final List<ReleaseNames.Item> removed = new ArrayList<>();
   private List<ReleaseNames.Item> released = new ArrayList<>();
   private long sizeBytes;
@@ -159,7 +159,7 @@ public final class LeasedNames {
    * @param sizeBytesMax of heap
    * @param lent is told of all attributes that are forgotten or replaced
    */
-  LeasedNames(long sizeBytesMax, LentAttributes lent) {
+  LeasedNames(long sizeBytesMax, KernelCachedAttributes lent) {
     this.sizeBytesMax = sizeBytesMax;
     this.lent = lent;
   }

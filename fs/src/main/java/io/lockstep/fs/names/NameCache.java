@@ -45,7 +45,7 @@ public final class NameCache {
   private final LeasedNames names;
 
   @GuardedBy("lock")
-  private final LentAttributes lent = new LentAttributes();
+  private final KernelCachedAttributes lent = new KernelCachedAttributes();
 
   @GuardedBy("lock")
   private final LocalMutations changes = new LocalMutations();

@@ -124,7 +124,7 @@ final class InodeAttributes {
     return contents.isOpenToWrite(answer.getInode()) || !contents.overlay(answer).equals(answer);
   }
 
-  /** See {@link KernelLoans#lend}. */
+  /** See {@link KernelCacheTimeouts#lend}. */
   long lend(Attributes shown) {
     long inode = shown.getInode();
     Attributes known = names.attributes(inode);
@@ -136,7 +136,7 @@ final class InodeAttributes {
       return 0;
     }
     long lentNs = names.lend(known);
-    // A change from before the loan was on record has found nothing to take back.
+    // A change from before the cached entry was on record has found nothing to take back.
     return shown.equals(cached(inode)) ? lentNs : 0;
   }
 }

@@ -173,12 +173,12 @@ public final class Names implements SessionEvents {
     return life.isValid(clock.nowNs() + holderLifeNs / 2);
   }
 
-  /** See {@link KernelLoans#lend}. */
+  /** See {@link KernelCacheTimeouts#lend}. */
   long lend(Attributes shown) {
     if (!mayLend() || !cache.tryLend(shown)) {
       return 0;
     }
-    // The oldest loan may have had to make room.
+    // The oldest cached entry may have had to make room.
     cache.dropOutdated(kernel);
     return Math.min(LENT_NS, holderLifeNs / 4);
   }
@@ -192,7 +192,7 @@ public final class Names implements SessionEvents {
     cache.dropOutdated(kernel);
   }
 
-  /** See {@link KernelLoans#onOutdated}. */
+  /** See {@link KernelCacheTimeouts#onOutdated}. */
   void onOutdated(LongConsumer drop) {
     kernel = drop;
   }
@@ -318,7 +318,7 @@ public final class Names implements SessionEvents {
     }
   }
 
-  /** The session has ended, but the queued changes wait for an heir (P32). */
+  /** The session has ended, but the queued changes wait for a reclaiming session (P32). */
   public void onSessionExpired() {
     life.onEnded();
     cache.clear(true);

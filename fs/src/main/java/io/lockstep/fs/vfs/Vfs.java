@@ -80,7 +80,7 @@ public final class Vfs implements AutoCloseable {
   private final PrivilegeRemoval privileges;
   private final AccessTimes accessTimes;
   private final Locks locks;
-  private final KernelLoans loans;
+  private final KernelCacheTimeouts cacheTimeouts;
   private final LastKnown<StatFilesystemReply> space;
   private final OperationLog operations = new OperationLog();
   private final LongAdder binaryLinks = new LongAdder();
@@ -129,7 +129,7 @@ public final class Vfs implements AutoCloseable {
             this.master, lookups, changes, contents, this::setAttributes, options.acls());
     this.privileges = new PrivilegeRemoval(lookups, names, changes);
     this.locks = new Locks(fileLocks, files, this.master);
-    this.loans = new KernelLoans(names, lookups, threads);
+    this.cacheTimeouts = new KernelCacheTimeouts(names, lookups, threads);
     this.accessTimes = new AccessTimes(this.master, lookups, names, changes, options);
 
     this.space = new LastKnown<>(this.master);
@@ -166,8 +166,8 @@ public final class Vfs implements AutoCloseable {
     return locks;
   }
 
-  public KernelLoans loans() {
-    return loans;
+  public KernelCacheTimeouts cacheTimeouts() {
+    return cacheTimeouts;
   }
 
   public CachedAnswers cached() {

@@ -433,7 +433,7 @@ final class WriteBehind {
 
   /**
    * Begins to send the bytes of a small new file that is being closed. False if the caller waits. A
-   * patient mount keeps a copy until they have arrived (P58).
+   * hard mount keeps a copy until they have arrived (P58).
    */
   boolean tryCloseEarly(OpenFile file) throws Outcome {
     // Such a file has no bytes to wait for, but may still lose its name.
@@ -442,8 +442,7 @@ final class WriteBehind {
     if (!empty && (!isYoungAndSmall(file) || !names.isValid())) {
       return false;
     }
-    boolean rescues =
-        master.threads().waits().isPatient() && master.level() >= FeatureLevel.SEVENTH;
+    boolean rescues = master.threads().waits().isHard() && master.level() >= FeatureLevel.SEVENTH;
     ClosedCopies.Copy copy = rescues ? copyOf(file) : null;
     if (rescues && copy == null) {
       return false;

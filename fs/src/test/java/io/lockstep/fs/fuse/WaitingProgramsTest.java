@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Clock;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.calls.CallWait;
-import io.lockstep.fs.kernel.ThreadFate;
+import io.lockstep.fs.kernel.ThreadExitState;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;
 
@@ -15,7 +15,7 @@ class WaitingProgramsTest implements Clock {
   private long nowNs;
   private boolean connected = true;
   private boolean shuttingDown;
-  private ThreadFate fate = ThreadFate.UNSEEN;
+  private ThreadExitState fate = ThreadExitState.UNSEEN;
   private final WaitingPrograms programs =
       new WaitingPrograms(
           this, () -> connected, thread -> fate, thread -> false, () -> shuttingDown);
@@ -52,7 +52,7 @@ class WaitingProgramsTest implements Clock {
 
   @Test
   void shutdownGivesEachThreadOneDeadline() {
-    fate = ThreadFate.LIVES;
+    fate = ThreadExitState.LIVES;
     assertThat(leavesInTime(request(KernelRequest.FSYNC, 7, 0))).isFalse();
     shuttingDown = true;
     assertThat(leavesInTime(request(KernelRequest.FSYNC, 7, 0))).isTrue();
@@ -74,7 +74,7 @@ class WaitingProgramsTest implements Clock {
 
   @Test
   void writeBackEndsOnlyWithTheMount() {
-    fate = ThreadFate.KILLED;
+    fate = ThreadExitState.KILLED;
     assertThat(request(KernelRequest.WRITE, 7, 1).hasLeft()).isFalse();
     connected = false;
     assertThat(request(KernelRequest.WRITE, 7, 1).hasLeft()).isTrue();

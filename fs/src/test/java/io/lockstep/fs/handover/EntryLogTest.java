@@ -31,7 +31,7 @@ class EntryLogTest {
     for (int step = 0; step < 1000; step++) {
       long handle = random.nextInt(30);
       KeptEntry entry =
-          KeptFile.entry(KeptHandle.newBuilder().setHandle(handle).setInode(step).build());
+          OpenFileNotes.entry(KeptHandle.newBuilder().setHandle(handle).setInode(step).build());
       long end = memory.getLong(0);
       Set<KeptEntry> before = Set.copyOf(model.values());
       if (random.nextInt(3) == 0) {
@@ -49,7 +49,7 @@ class EntryLogTest {
 
   @Test
   void damageIsRefused() throws IOException {
-    new EntryLog(memory).put(KeptFile.entry(KeptHandle.newBuilder().setInode(7).build()));
+    new EntryLog(memory).put(OpenFileNotes.entry(KeptHandle.newBuilder().setInode(7).build()));
     memory.put(20, (byte) 9);
     assertThatThrownBy(() -> found(memory)).hasMessageContaining("damaged");
   }

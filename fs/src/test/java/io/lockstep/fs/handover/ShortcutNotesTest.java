@@ -66,7 +66,7 @@ class ShortcutNotesTest {
   }
 
   @Test
-  void loansEndBeforeAnUpgradeAndReturnIfItFails() {
+  void cacheTimeoutsEndBeforeAnUpgradeAndReturnIfItFails() {
     assertThat(notes.tryLend()).isTrue();
     notes.refuse(true);
     time.advance(3000);
@@ -100,6 +100,7 @@ class ShortcutNotesTest {
     Patch.of(ShortcutNotes.class, "-earlier", "-holds")
         .assertCaughtBy(() -> new ShortcutNotesTest().changeDuringARefreshStaysNoted());
     Patch.of(ShortcutNotes.class, "return !refusing;", "return true;")
-        .assertCaughtBy(() -> new ShortcutNotesTest().loansEndBeforeAnUpgradeAndReturnIfItFails());
+        .assertCaughtBy(
+            () -> new ShortcutNotesTest().cacheTimeoutsEndBeforeAnUpgradeAndReturnIfItFails());
   }
 }

@@ -17,7 +17,7 @@ class KernelOwnersTest implements KernelOwners.Mount {
   private final Set<Long> known = new HashSet<>();
   private final Set<Long> open = new HashSet<>();
   private final KernelOwners owners =
-      new KernelOwners(new ToldOwners(2, true, known::contains, open::contains), this);
+      new KernelOwners(new ReportedOwners(2, true, known::contains, open::contains), this);
   private Attributes file = Attributes.newBuilder().setUid(1).setNlink(2).build();
   private long pausedNs;
 
@@ -99,10 +99,10 @@ class KernelOwnersTest implements KernelOwners.Mount {
 
   @Test
   void evictedNodeIsInDoubtIfTheKernelStillHasIt() throws Outcome {
-    long evicted = NODE + ToldOwners.PAGE_NODES;
+    long evicted = NODE + ReportedOwners.PAGE_NODES;
     open.add(NODE);
     for (long page = 0; page < 9; page++) {
-      owners.onTold(NODE + page * ToldOwners.PAGE_NODES, file);
+      owners.onTold(NODE + page * ReportedOwners.PAGE_NODES, file);
     }
     known.add(evicted);
     owners.onTold(evicted, file);

@@ -27,9 +27,9 @@ import java.util.function.Consumer;
  * behind the waiting writers. So each reader overtakes a writer at most once, and no request waits
  * for ever.
  *
- * <p>A snapshot holds back writers: all while it is being made ({@link Cuts}), and afterwards the
- * first one until the bytes of the file are kept ({@link KeepFirst}). Readers overtake a writer
- * that is held back, and nobody has to release a lease for it.
+ * <p>A snapshot holds back writers: all while it is being made ({@link SnapshotPoints}), and
+ * afterwards the first one until the bytes of the file are kept ({@link PreserveBeforeWrite}).
+ * Readers overtake a writer that is held back, and nobody has to release a lease for it.
  *
  * <p>Confined to the agent of its table.
  */
@@ -82,7 +82,7 @@ final class InodeLeases {
 
   private final AttributeQueries queries;
   private final UnacknowledgedRevocations untold;
-  private final KeepFirst keeping;
+  private final PreserveBeforeWrite keeping;
   private State state = State.FREE;
   private Settle settle;
   private boolean recalling;
@@ -97,7 +97,7 @@ final class InodeLeases {
     this.book = book;
     this.queries = new AttributeQueries(inode, book);
     this.untold = new UnacknowledgedRevocations(inode, book);
-    this.keeping = new KeepFirst(inode, book);
+    this.keeping = new PreserveBeforeWrite(inode, book);
   }
 
   long inode() {

@@ -24,7 +24,7 @@ final class LeaseLedger {
 
   final LeaseRules rules;
   final LeaseLimits limits;
-  final Cuts cuts = new Cuts();
+  final SnapshotPoints cuts = new SnapshotPoints();
 
   /** Last ended id by session and inode (P4); the oldest end is first. */
   private final LinkedHashMap<Place, Ended> ended = new LinkedHashMap<>();

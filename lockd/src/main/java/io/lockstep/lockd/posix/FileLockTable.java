@@ -388,7 +388,7 @@ public final class FileLockTable {
   }
 
   /**
-   * The same for an heir (P32). It gets the locks that no other mount has used since.
+   * The same for a reclaiming session (P32). It gets the locks that no other mount has used since.
    *
    * @param expired the session that has held them
    * @param own the sessions of its mount

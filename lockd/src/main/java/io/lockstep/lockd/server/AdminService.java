@@ -149,7 +149,7 @@ final class AdminService {
       clearNow(request, responder);
     } else {
       // A silent mount does not hear of its cleared locks, and would claim them later (P32).
-      outbox.endTenure(
+      outbox.endReclaimRight(
           request.getSession(),
           code -> {
             if (code.isOk()) {

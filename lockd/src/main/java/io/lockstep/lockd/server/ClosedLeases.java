@@ -22,11 +22,11 @@ final class ClosedLeases {
   private record Question(long session, long id) {}
 
   private final Agent agent;
-  private final Pushers pushers;
+  private final SessionPushes pushers;
   private final Map<Question, Consumer<Question>> open = new HashMap<>();
   private long lastId;
 
-  ClosedLeases(Agent agent, Pushers pushers) {
+  ClosedLeases(Agent agent, SessionPushes pushers) {
     this.agent = agent;
     this.pushers = pushers;
   }

@@ -50,14 +50,14 @@ final class FileLockService {
           BodyCase.RECLAIM_LOCKS);
 
   private final FileLockLimits limits;
-  private final Pushers pushers;
+  private final SessionPushes pushers;
   private final SessionNames names;
   private final LockdCounters counters;
   private FileLockTable table;
   private long term;
 
   FileLockService(
-      FileLockLimits limits, Pushers pushers, SessionNames names, LockdCounters counters) {
+      FileLockLimits limits, SessionPushes pushers, SessionNames names, LockdCounters counters) {
     this.limits = limits;
     this.pushers = pushers;
     this.names = names;

@@ -53,7 +53,7 @@ final class LeaseEffects {
 
   private final Agent agent;
   private final SizeOwners sizeOwners;
-  private final Pushers pushers;
+  private final SessionPushes pushers;
   private final LockdCounters counters;
 
   /** Who waits for a lease. A request that was repeated waits several times for one answer. */
@@ -64,7 +64,7 @@ final class LeaseEffects {
 
   private final Map<Long, Consumer<Lockd.Frozen>> freezes = new HashMap<>();
   private final Map<Long, Long> volumes = new HashMap<>();
-  private final Glimpses glimpses = new Glimpses();
+  private final UnloggedSizeQueries glimpses = new UnloggedSizeQueries();
   private Consumer<Reply> reclaim;
 
   private volatile Token newestToken = Token.NONE;
@@ -79,7 +79,7 @@ final class LeaseEffects {
   private Master master;
   private long term;
 
-  LeaseEffects(Agent agent, SizeOwners sizeOwners, Pushers pushers, LockdCounters counters) {
+  LeaseEffects(Agent agent, SizeOwners sizeOwners, SessionPushes pushers, LockdCounters counters) {
     this.agent = agent;
     this.sizeOwners = sizeOwners;
     this.pushers = pushers;
@@ -145,16 +145,16 @@ final class LeaseEffects {
    * has to report or end: its mount may report the same to any later lockd (P32).
    */
   boolean insistOnReport(long session) {
-    boolean insists = master.hasTenure(session);
+    boolean insists = master.hasReclaimRight(session);
     if (insists) {
       master.endSession(session, "it does not report what it holds", () -> {});
     }
     return insists;
   }
 
-  /** See {@link Master#endTenure}. */
-  void endTenure(long session, Consumer<ErrorCode> then) {
-    master.endTenure(session, inTerm(then, () -> then.accept(ErrorCode.NOT_LEADER)));
+  /** See {@link Master#endReclaimRight}. */
+  void endReclaimRight(long session, Consumer<ErrorCode> then) {
+    master.endReclaimRight(session, inTerm(then, () -> then.accept(ErrorCode.NOT_LEADER)));
   }
 
   long reopenedEpochOf(long set) {
@@ -355,7 +355,7 @@ final class LeaseEffects {
     push(it.session(), Push.newBuilder().setQueryLease(query));
   }
 
-  Glimpses glimpses() {
+  UnloggedSizeQueries glimpses() {
     return glimpses;
   }
 

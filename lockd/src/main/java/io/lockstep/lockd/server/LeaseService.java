@@ -215,7 +215,7 @@ final class LeaseService {
       @Nullable Attributes stored,
       long deadlineNs,
       BiConsumer<ErrorCode, @Nullable Glimpse> then) {
-    Glimpses glimpses = outbox.glimpses();
+    UnloggedSizeQueries glimpses = outbox.glimpses();
     glimpses.onAsked(inode, stored);
     long id = nextRequest((code, _) -> then.accept(code, glimpses.onAnswered(inode, stored)));
     outbox.run(table.onSettleAttributes(id, inode, session, set, deadlineNs, nowNs()));

@@ -62,7 +62,7 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
   private final LeaseLimits limits;
   private final Supplier<LeaseRules> rules;
   private final SizeOwners sizeOwners = new SizeOwners();
-  private final Pushers pushers = new Pushers();
+  private final SessionPushes pushers = new SessionPushes();
   private final LockdCounters counters = new LockdCounters();
   private final SessionNames names = new SessionNames(pushers);
   private final FileLockService fileLocks;

@@ -39,12 +39,12 @@ public interface Master {
   ErrorCode checkSession(long session);
 
   /** Whether the session is open, and keeps what it holds for as long as it is (P32). */
-  default boolean hasTenure(long session) {
+  default boolean hasReclaimRight(long session) {
     return false;
   }
 
   /** Logs that the mount of this session must not go on with what it has kept through an outage. */
-  default void endTenure(long session, Consumer<ErrorCode> then) {
+  default void endReclaimRight(long session, Consumer<ErrorCode> then) {
     then.accept(ErrorCode.OK);
   }
 

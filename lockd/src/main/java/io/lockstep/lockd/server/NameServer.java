@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Guarded by its own lock.
  */
 final class NameServer {
-  private final Pushers pushers;
+  private final SessionPushes pushers;
   private final Clock clock;
   private final Consumer<LeaseEffect.AskEndSession> onStubborn;
   private final Object lock = new Object();
@@ -52,7 +52,7 @@ final class NameServer {
    */
   NameServer(
       NameLeases leases,
-      Pushers pushers,
+      SessionPushes pushers,
       Clock clock,
       Consumer<LeaseEffect.AskEndSession> onStubborn) {
     this.leases = leases;

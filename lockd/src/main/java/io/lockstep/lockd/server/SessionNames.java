@@ -11,10 +11,10 @@ import java.util.Map;
  * and they never change. Confined to the lockd agent.
  */
 final class SessionNames {
-  private final Pushers pushers;
+  private final SessionPushes pushers;
   private final Map<Long, SessionRow> known = new HashMap<>();
 
-  SessionNames(Pushers pushers) {
+  SessionNames(SessionPushes pushers) {
     this.pushers = pushers;
   }
 

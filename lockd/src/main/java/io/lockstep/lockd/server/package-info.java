@@ -4,6 +4,6 @@
  *
  * <p>Almost everything is confined to the lockd agent. Any thread may use {@link
  * io.lockstep.lockd.server.NameServer}, {@link io.lockstep.lockd.server.SizeOwners} and {@link
- * io.lockstep.lockd.server.Pushers}.
+ * io.lockstep.lockd.server.SessionPushes}.
  */
 package io.lockstep.lockd.server;

@@ -49,7 +49,7 @@ class LeaseMutantTest {
                   "hold(lease, item.token(), nowNs);",
                   "hold(lease, item.token(), nowNs); if (lease.mode == LeaseMode.EXCLUSIVE && item.set() != 0) keeping.onGranted(item.set());"),
               "snapshot: grants before the bytes are kept",
-              Patch.of(KeepFirst.class, "inode < newest && kept < newest", "false")));
+              Patch.of(PreserveBeforeWrite.class, "inode < newest && kept < newest", "false")));
 
   @Test
   void everyMutantIsKilled() {

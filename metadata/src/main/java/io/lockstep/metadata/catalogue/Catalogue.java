@@ -108,9 +108,9 @@ public final class Catalogue {
     return all(SessionRecord.parser(), Tables.SESSION);
   }
 
-  /** The expired sessions that may yet get an heir (P32). */
-  public List<SessionRecord> estates() {
-    return all(SessionRecord.parser(), Tables.ESTATE);
+  /** The expired sessions that may yet get a reclaiming session (P32). */
+  public List<SessionRecord> courtesyStates() {
+    return all(SessionRecord.parser(), Tables.COURTESY_STATE);
   }
 
   /** How much each storage daemon may heal in a second; 0 = nobody has set it. */

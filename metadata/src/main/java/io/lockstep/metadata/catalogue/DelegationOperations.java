@@ -68,8 +68,9 @@ final class DelegationOperations {
   }
 
   /**
-   * A change has passed the delegations of estates. No late change may remove the entries that it
-   * has made (P32). Below feature level 7, it ends those delegations, unless it has only read.
+   * A change has passed the delegations of courtesy states. No late change may remove the entries
+   * that it has made (P32). Below feature level 7, it ends those delegations, unless it has only
+   * read.
    */
   void onPassed(KvTransaction state, List<Delegation> passed, Request change, Reply reply) {
     if (passed.isEmpty()) {
@@ -217,11 +218,13 @@ final class DelegationOperations {
     return code;
   }
 
-  /** An heir has sent all changes from before, and gives back what it has inherited. */
-  private static void onCaughtUp(KvTransaction state, SessionRecord heir) {
-    if (heir.getLate()) {
-      Delegations.forget(state, heir.getSession());
-      Catalogue.put(state, heir.toBuilder().clearLate().clearDropped().build());
+  /**
+   * A reclaiming session has sent all changes from before, and gives back what it has inherited.
+   */
+  private static void onCaughtUp(KvTransaction state, SessionRecord reclaimer) {
+    if (reclaimer.getLate()) {
+      Delegations.forget(state, reclaimer.getSession());
+      Catalogue.put(state, reclaimer.toBuilder().clearLate().clearDropped().build());
     }
   }
 
@@ -264,13 +267,13 @@ final class DelegationOperations {
   }
 
   /**
-   * The report of a later write may overtake a queued chmod, which then leaves the ctime (P27). An
-   * heir's chmod must move it, because other mounts may have seen it with the former mode. From
-   * feature level 5 on, each late change is dated by its arrival.
+   * The report of a later write may overtake a queued chmod, which then leaves the ctime (P27). A
+   * reclaiming session's chmod must move it, because other mounts may have seen it with the former
+   * mode. From feature level 5 on, each late change is dated by its arrival.
    */
   private long timeOf(KvReader state, LogOperation operation, ApplyChanges.Change change) {
-    boolean ofHeir = new Catalogue(state).session(operation.getSession()).getLate();
-    if (ofHeir && StoredLevel.of(state) >= FeatureLevel.FIFTH) {
+    boolean ofReclaimer = new Catalogue(state).session(operation.getSession()).getLate();
+    if (ofReclaimer && StoredLevel.of(state) >= FeatureLevel.FIFTH) {
       return operation.getWallTimeNs();
     }
     Attributes file =
@@ -282,7 +285,7 @@ final class DelegationOperations {
     }
     long ctimeNs = Convert.nanos(file.getCtime());
 
-    return ofHeir || ChangeTimes.isInFuture(ctimeNs, operation.getWallTimeNs())
+    return ofReclaimer || ChangeTimes.isInFuture(ctimeNs, operation.getWallTimeNs())
         ? change.getWallTimeNs()
         : Math.max(change.getWallTimeNs(), ctimeNs);
   }

@@ -72,7 +72,7 @@ public final class Delegations {
     return ofOpenSessions(state, found);
   }
 
-  /** Leaves out the delegations of estates, for which nobody waits (P32). */
+  /** Leaves out the delegations of courtesy states, for which nobody waits (P32). */
   static List<Delegation> ofOpenSessions(KvReader state, List<Delegation> all) {
     return all.isEmpty() ? all : all.stream().filter(each -> isOfOpenSession(state, each)).toList();
   }
@@ -105,7 +105,7 @@ public final class Delegations {
   /** Whether a session of another volume may yet create an inode of this number. */
   public static boolean isReservedOutside(KvReader state, long inode, long volume) {
     Catalogue catalogue = new Catalogue(state);
-    return Stream.concat(catalogue.sessions().stream(), catalogue.estates().stream())
+    return Stream.concat(catalogue.sessions().stream(), catalogue.courtesyStates().stream())
         .anyMatch(session ->
             session.getVolume() != volume
                 && account(state, session.getSession()).hasReserved(inode));
@@ -193,19 +193,19 @@ public final class Delegations {
     }
   }
 
-  /** Passes all delegations and reserved numbers of an estate to its heir. */
-  static void move(KvTransaction state, long estate, long heir) {
-    put(state, heir, account(state, estate));
-    for (long directory : directoriesOf(state, estate)) {
-      state.delete(Keys.of(Tables.DELEGATED_TO, estate, directory));
-      grant(state, heir, directory, 0);
+  /** Passes all delegations and reserved numbers of a courtesy state to its reclaiming session. */
+  static void move(KvTransaction state, long courtesyState, long reclaimer) {
+    put(state, reclaimer, account(state, courtesyState));
+    for (long directory : directoriesOf(state, courtesyState)) {
+      state.delete(Keys.of(Tables.DELEGATED_TO, courtesyState, directory));
+      grant(state, reclaimer, directory, 0);
     }
   }
 
-  /** The directories of an heir that has yet to send its late changes (P32). */
+  /** The directories of a reclaiming session that has yet to send its late changes (P32). */
   public static List<Long> inherited(KvReader state, long session) {
-    SessionRecord heir = new Catalogue(state).session(session);
-    return heir != null && heir.getLate() ? directoriesOf(state, session) : List.of();
+    SessionRecord reclaimer = new Catalogue(state).session(session);
+    return reclaimer != null && reclaimer.getLate() ? directoriesOf(state, session) : List.of();
   }
 
   private static List<Long> directoriesOf(KvReader state, long session) {
@@ -229,7 +229,7 @@ public final class Delegations {
 
   /**
    * Voids the reserved numbers of a volume. A snapshot has to keep rows for each new inode with a
-   * number below its own. That is worth it only for the late changes of an estate.
+   * number below its own. That is worth it only for the late changes of a courtesy state.
    */
   static void forgetInVolume(KvTransaction state, long volume) {
     for (SessionRecord session : new Catalogue(state).sessions()) {

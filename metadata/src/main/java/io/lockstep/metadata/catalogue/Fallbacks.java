@@ -65,7 +65,7 @@ public final class Fallbacks {
     if (!Replies.isOk(unused)) {
       return unused;
     }
-    Estates.deleteIf(state, estate -> estate.getVolume() == set.getVolume());
+    CourtesyStates.deleteIf(state, courtesyState -> courtesyState.getVolume() == set.getVolume());
     // A restore that still searches is about to choose the newest replica itself.
     boolean searches = RestorePhase.of(set) == RestorePhase.SEARCHING;
     SetRecord next = searches ? set : narrowed(set, Convert.uuid(order.getDaemon()), nowNs);

@@ -65,7 +65,7 @@ public record LastChanges(long index, long urgentIndex) {
       case NOTE_STAMPS,
           OPEN_SESSION,
           END_SESSION,
-          SET_TENURE,
+          SET_RECLAIM_RIGHT,
           NOTE_WRITER,
           NOTE_IDENTITY,
           START_LOCKD,

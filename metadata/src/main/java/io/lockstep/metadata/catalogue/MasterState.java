@@ -146,7 +146,8 @@ public final class MasterState {
       case MUTATION -> mutate(state, operation, volume);
       case OPEN_SESSION -> sessions.open(state, operation.getOpenSession(), nowNs);
       case END_SESSION -> sessions.end(state, operation.getEndSession(), nowNs);
-      case SET_TENURE -> Estates.setTenure(state, operation.getSetTenure());
+      case SET_RECLAIM_RIGHT ->
+          CourtesyStates.setReclaimRight(state, operation.getSetReclaimRight());
       case NOTE_WRITER -> SeenNames.note(state, operation.getNoteWriter());
       case RECORD_EVENTS -> EventOperations.record(state, operation.getRecordEvents(), nowNs);
       case CHANGE_SET -> changeSet(state, operation.getChangeSet());
@@ -353,7 +354,7 @@ public final class MasterState {
 
   private Reply collect(KvTransaction state, CollectInodes collect, long nowNs) {
     long cutFile = collect.getCutFile();
-    if (cutFile != 0 && CutFiles.isReady(namespace, state, cutFile)) {
+    if (cutFile != 0 && TruncatedFiles.isReady(namespace, state, cutFile)) {
       namespace.dropCutSegments(
           state, cutFile, SnapshotOperations.snapshotsOf(namespace, state, cutFile), nowNs);
     }

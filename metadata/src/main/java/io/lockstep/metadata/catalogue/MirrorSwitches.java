@@ -313,7 +313,8 @@ public final class MirrorSwitches {
   /** A mount that is cut off would come back with writes, or show the live tree. */
   private void shutOutFormerMounts() {
     record.setSessionMin(Catalogue.nextId(state));
-    Estates.deleteIf(state, estate -> estate.getVolume() == volume.getVolume());
+    CourtesyStates.deleteIf(
+        state, courtesyState -> courtesyState.getVolume() == volume.getVolume());
   }
 
   private Reply endServices() {

@@ -86,7 +86,7 @@ public final class Restoring {
       // Its mount has seen a later state of the cluster, and must begin anew.
       SessionRows.endSession(state, session.getSession());
     }
-    Estates.deleteIf(state, _ -> true);
+    CourtesyStates.deleteIf(state, _ -> true);
     for (TokenRecord token : new Identities(state).tokens()) {
       // It may have been used since the backup.
       Identities.removeToken(state, token.getId());

@@ -121,7 +121,7 @@ final class RevertOperations {
     if (Reverting.isUnderWay(all.getRevert()) && next.getPhase() == RevertRecord.Phase.DONE) {
       RareBranch.REVERT_DONE.reach();
       changed.setSessionMin(Catalogue.nextId(state));
-      Estates.deleteIf(state, estate -> estate.getVolume() == volume);
+      CourtesyStates.deleteIf(state, courtesyState -> courtesyState.getVolume() == volume);
     }
     Catalogue.put(state, volume, changed.build());
   }

@@ -61,7 +61,7 @@ public final class SeenNames {
   private static boolean mayRemoveLate(KvReader state, Delegation held, boolean writes) {
     SessionRecord holder = new Catalogue(state).session(held.getSession());
     boolean absent = holder == null || holder.getLate();
-    return writes ? absent || holder.getTenure() != 0 : absent && coversReaders(state);
+    return writes ? absent || holder.getReclaimRight() != 0 : absent && coversReaders(state);
   }
 
   static boolean coversReaders(KvReader state) {

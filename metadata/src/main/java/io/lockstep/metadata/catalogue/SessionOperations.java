@@ -88,7 +88,7 @@ final class SessionOperations {
       if (open.getMount() != 0) {
         session = replace(state, former, session);
       }
-      session = Estates.onOpened(state, open, session);
+      session = CourtesyStates.onOpened(state, open, session);
       Catalogue.put(state, session);
     }
     return reply(state, volume, session);
@@ -130,7 +130,8 @@ final class SessionOperations {
     return own.stream()
         .filter(known ->
             (open.getAttempt() != 0 && known.getAttempt() == open.getAttempt())
-                || (Estates.hasTenure(known, open) && known.getSession() > open.getFormerSession()))
+                || (CourtesyStates.hasReclaimRight(known, open)
+                    && known.getSession() > open.getFormerSession()))
         .findFirst()
         .orElse(null);
   }
@@ -163,8 +164,8 @@ final class SessionOperations {
   Reply end(KvTransaction state, EndSession end, long nowNs) {
     EventOperations.onSessionEnd(state, end, nowNs);
     SessionRecord session = new Catalogue(state).session(end.getSession());
-    if (session != null && session.getTenure() != 0 && end.getLeavesEstate()) {
-      Estates.leave(state, session, nowNs);
+    if (session != null && session.getReclaimRight() != 0 && end.getLeavesCourtesyState()) {
+      CourtesyStates.leave(state, session, nowNs);
     } else if (session != null) {
       endSession(state, session.getSession());
     }
@@ -177,7 +178,8 @@ final class SessionOperations {
     if (!Replies.isOk(reply) || revoke.getBelowGeneration() > 0) {
       return reply;
     }
-    Estates.deleteIf(state, estate -> estate.getClient().equals(revoke.getName()));
+    CourtesyStates.deleteIf(
+        state, courtesyState -> courtesyState.getClient().equals(revoke.getName()));
     Followers.onRevoked(state, revoke.getName());
     RevokeIdentityReply.Builder ended = RevokeIdentityReply.newBuilder();
     for (SessionRecord session : new Catalogue(state).sessions()) {

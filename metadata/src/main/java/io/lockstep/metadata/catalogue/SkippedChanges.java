@@ -19,7 +19,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which late changes of an heir are skipped, from feature level 5 on (P32):
+ * Decides which late changes of a reclaiming session are skipped, from feature level 5 on (P32):
  *
  * <ul>
  *   <li>the removal of a name that another mount has seen, and of the directories above it;
@@ -41,12 +41,12 @@ final class SkippedChanges {
   SkippedChanges(
       Namespace namespace,
       KvTransaction state,
-      SessionRecord heir,
+      SessionRecord reclaimer,
       ApplyChangesReply.Builder reply) {
     this.namespace = namespace;
     this.state = state;
-    this.session = heir.getSession();
-    this.dropped = new HashSet<>(heir.getDroppedList());
+    this.session = reclaimer.getSession();
+    this.dropped = new HashSet<>(reclaimer.getDroppedList());
     this.reply = reply;
   }
 
@@ -118,7 +118,7 @@ final class SkippedChanges {
     if (!account.hasReserved(inode)) {
       return false;
     }
-    // An heir gets no new numbers, which bounds the list.
+    // A reclaiming session gets no new numbers, which bounds the list.
     Delegations.put(state, session, account.withInodes(inode + 1, account.endInode()));
     Catalogue.put(
         state, new Catalogue(state).session(session).toBuilder().addDropped(inode).build());

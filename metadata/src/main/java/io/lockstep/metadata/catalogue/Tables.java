@@ -28,7 +28,7 @@ final class Tables {
   static final byte DELEGATION = (byte) 0x90; // directory -> session, id, SeenNames
   static final byte DELEGATED_TO = (byte) 0x91; // session, directory -> id
   static final byte DELEGATE = (byte) 0x92; // session -> delegations, next inode, end of its inodes
-  static final byte ESTATE = (byte) 0x93; // session -> SessionRecord
+  static final byte COURTESY_STATE = (byte) 0x93; // session -> SessionRecord
   static final byte REPAIR = (byte) 0xa8; // -> SetRepair
   static final byte EVENT = (byte) 0xb4; // id -> EventRow
   static final byte EVENT_RING = (byte) 0xb5; // ring -> its events so far; ring, slot -> id

@@ -8,7 +8,7 @@ import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.wire.message.MirrorRow;
 
 /** What the history says about a mirror, at either site. Confined to its caller. */
-public record MirrorTopics(MirrorRow row, Chronicle.Round round) {
+public record MirrorTopics(MirrorRow row, EventDetector.Round round) {
   public void describe() {
     String name = row.getVolume();
     String key = "volume/" + row.getVolumeId() + "/mirror/" + row.getFollower();

@@ -21,7 +21,7 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /** What the history says about masters and storage daemons. Confined to its caller. */
-record ProcessTopics(Survey survey, Chronicle.Round round) {
+record ProcessTopics(Survey survey, EventDetector.Round round) {
   /** Longer than an election and the pause between two stamps. */
   private static final long STANDSTILL_MS = 30_000;
 

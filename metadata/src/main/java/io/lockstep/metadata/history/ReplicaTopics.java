@@ -35,13 +35,13 @@ final class ReplicaTopics {
   private static final String DAMAGED = "replicas/damaged";
 
   private final Survey survey;
-  private final Chronicle.Round round;
+  private final EventDetector.Round round;
   private final Map<UUID, DaemonRow> alive = new HashMap<>();
 
   /** By volume, the number of replicas below which some are missing. */
   private final Map<Long, Integer> expected = new HashMap<>();
 
-  ReplicaTopics(Survey survey, Chronicle.Round round) {
+  ReplicaTopics(Survey survey, EventDetector.Round round) {
     this.survey = survey;
     this.round = round;
     survey.daemons().stream()

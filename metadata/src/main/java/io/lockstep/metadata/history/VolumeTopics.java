@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
 /**
  * What the history says about the quotas, class and backups of a volume. Confined to its caller.
  */
-record VolumeTopics(Survey.Volume volume, Chronicle.Round round) {
+record VolumeTopics(Survey.Volume volume, EventDetector.Round round) {
   void describe(List<DaemonRow> daemons) {
     VolumeOptions limits = volume.record().getOptions();
     describeQuotas(

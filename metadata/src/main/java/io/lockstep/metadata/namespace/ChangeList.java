@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An inode is <i>old</i> if it has a path in the base. Its number does not tell: a mount
  * reserves numbers ahead, and a revert brings directories back. Each change of an old inode has
- * left a kept row between the snapshots ({@link KeptRows}). Those rows are only candidates, and the
- * two snapshots decide. A cursor is the key of a row, so it stays valid while other snapshots come
- * and go.
+ * left a kept row between the snapshots ({@link SnapshotRowVersions}). Those rows are only
+ * candidates, and the two snapshots decide. A cursor is the key of a row, so it stays valid while
+ * other snapshots come and go.
  *
  * <p>Confined to one query.
  */
@@ -51,7 +51,9 @@ public final class ChangeList {
     this.inBase = new InodePaths(base);
     this.inTarget = new InodePaths(target);
     this.between =
-        KeptRows.ids(snapshots).stream().filter(id -> id >= baseId && id < targetId).toList();
+        SnapshotRowVersions.ids(snapshots).stream()
+            .filter(id -> id >= baseId && id < targetId)
+            .toList();
   }
 
   /** Judges up to {@code keysMax} candidates. */

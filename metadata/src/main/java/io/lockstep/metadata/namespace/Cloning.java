@@ -87,7 +87,7 @@ public final class Cloning {
         // It has ended, and this step is late.
       }
     }
-    KeptObjects.lossAmong(copies, view).ifPresent(this::fail);
+    SnapshotObjects.lossAmong(copies, view).ifPresent(this::fail);
     return CloneReply.newBuilder().setClone(clone).addAllCopies(copies).build();
   }
 
@@ -202,9 +202,9 @@ public final class Cloning {
   private void begin(Inode former, CopyBudget budget) {
     KeptObjectRecord before = twin(former.id());
     if (before != null) {
-      KeptObjects.release(state, before, now);
+      SnapshotObjects.release(state, before, now);
     }
-    long twin = KeptObjects.make(state, former, clone.getNewVolume(), setOfTwin(former), now);
+    long twin = SnapshotObjects.make(state, former, clone.getNewVolume(), setOfTwin(former), now);
     long source = view.objectOf(former.attributes());
     if (!former.isRegular() || (former.size() == 0 && !former.hasLayout())) {
       complete(former, twin);
@@ -281,7 +281,7 @@ public final class Cloning {
   // ---- the table
 
   private KeptObjectRecord twin(long former) {
-    return KeptRows.decodeObject(state.get(key(former)));
+    return SnapshotRowVersions.decodeObject(state.get(key(former)));
   }
 
   /**

@@ -11,7 +11,7 @@ import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.posix.Layouts;
-import io.lockstep.wire.posix.SegmentCuts;
+import io.lockstep.wire.posix.SegmentTruncations;
 import java.util.List;
 
 /**
@@ -77,7 +77,8 @@ final class FoundObjects {
     if (!tryLayOut(file, label) || !Layouts.isSegmentOffset(file.layout(), label.getOffset())) {
       return make(item.getInode(), set);
     }
-    if (SegmentCuts.covers(file.layout().getCutsList(), label.getOffset(), item.getInode())) {
+    if (SegmentTruncations.covers(
+        file.layout().getCutsList(), label.getOffset(), item.getInode())) {
       return discard(item);
     }
     // The file has grown since the backup, perhaps where its rest was.
@@ -111,8 +112,8 @@ final class FoundObjects {
   /** The file gets the cuts of its label only when its map has no segment that they cover. */
   private boolean tryCut(Inode file, PieceLabel label) {
     List<Cut> cuts =
-        SegmentCuts.union(file.layout().getCutsList(), label.getLayout().getCutsList());
-    int max = Math.min(dropsLeft, Cutting.dropsPerStep(file.layout()));
+        SegmentTruncations.union(file.layout().getCutsList(), label.getLayout().getCutsList());
+    int max = Math.min(dropsLeft, SegmentTruncation.dropsPerStep(file.layout()));
     List<Dentry> covered =
         new SegmentRows(change.transaction()).coveredBy(file.id(), cuts, max + 1);
     for (Dentry entry : covered.subList(0, Math.min(max, covered.size()))) {

@@ -17,12 +17,12 @@ public record HalfCopies(Map<Long, Long> copies, long next) {
   public static HalfCopies read(KvReader state, long snapshot, long from, int rowsMax) {
     TreeMap<Long, KeptObjectRecord> rows = new TreeMap<>();
     state.scan(
-        KeptRows.key(snapshot, KeyLayout.object(from)),
-        Keys.endOf(KeptRows.key(snapshot, new byte[] {KeyLayout.OBJECT})),
+        SnapshotRowVersions.key(snapshot, KeyLayout.object(from)),
+        Keys.endOf(SnapshotRowVersions.key(snapshot, new byte[] {KeyLayout.OBJECT})),
         (key, value) -> {
           rows.put(
-              Keys.number(KeptRows.keyIn(key), Keys.FIRST_ID),
-              KeptRows.decodeObject(KeptRows.decode(value)));
+              Keys.number(SnapshotRowVersions.keyIn(key), Keys.FIRST_ID),
+              SnapshotRowVersions.decodeObject(SnapshotRowVersions.decode(value)));
           return rows.size() < rowsMax;
         });
     Map<Long, Long> copies = new TreeMap<>();

@@ -19,11 +19,11 @@ import java.nio.ByteBuffer;
  *   07 | set | inode              -> ""                                regular files of a set
  *   08 | volume                   -> inodes | bytes [| inodes | bytes] usage [, exempt from the quota]
  *   09                            -> the next inode id
- *   0a | snapshot | key           -> 0 = absent, or 1 | value          kept row: see {@link KeptRows}
+ *   0a | snapshot | key           -> 0 = absent, or 1 | value          kept row: see {@link SnapshotRowVersions}
  *   0b | inode                    -> KeptObjectRecord                  only as a kept row
  *   0c | inode                    -> KeptObjectRecord                  the same: see {@link Replacements}
  *   0d | volume | inode           -> KeptObjectRecord                  twins: see {@link Cloning}
- *   0e | inode                    -> ""                                may have a rest: see {@link Cutting}
+ *   0e | inode                    -> ""                                may have a rest: see {@link SegmentTruncation}
  *   0f | volume | inode           -> ""                                see {@link VolumeInodes}
  *   10                            -> inode, or "" = none               from it on, 0f may lack inodes
  *   11 | volume                   -> LedgerRecord                      see {@link Ledger}

@@ -137,7 +137,7 @@ public final class Namespace {
             ? new Segments(change).changeLayout(inode, asked)
             : inode.update(asked, change.now());
     if (code.isOk() && asked.getLayout().getCut()) {
-      new Cutting(change, inode).cut();
+      new SegmentTruncation(change, inode).cut();
     }
     return code.isOk() ? CommonReplies.attributes(inode) : CommonReplies.refused(code);
   }
@@ -289,14 +289,14 @@ public final class Namespace {
 
   /** The first file above {@code afterInode} that may have cut segments to drop; 0 = none (P26). */
   public long nextCutFile(KvReader state, long afterInode) {
-    return Cutting.nextFile(state, afterInode);
+    return SegmentTruncation.nextFile(state, afterInode);
   }
 
   /** Makes orphans of some of those segments. */
   public void dropCutSegments(
       KvTransaction transaction, long inode, List<SnapshotRecord> snapshots, long nowNs) {
     Change change = new Change(keeping(transaction, snapshots), Timestamps.ofWall(nowNs));
-    Cutting.advance(change, inode);
+    SegmentTruncation.advance(change, inode);
     change.save();
   }
 
@@ -304,7 +304,7 @@ public final class Namespace {
 
   /** The transaction to change the names of the volume with: it keeps what snapshots need. */
   public KvTransaction keeping(KvTransaction transaction, List<SnapshotRecord> snapshots) {
-    return KeptRows.over(transaction, snapshots);
+    return SnapshotRowVersions.over(transaction, snapshots);
   }
 
   /** Whether only a snapshot has this object, so that nobody may write it ever again. */
@@ -315,18 +315,18 @@ public final class Namespace {
 
   /** Whether a snapshot needs the present bytes of the file, so that they must be kept first. */
   public boolean isWanted(KvReader state, List<SnapshotRecord> snapshots, long inode) {
-    return KeptObjects.wantedBy(state, snapshots, inode) != 0;
+    return SnapshotObjects.wantedBy(state, snapshots, inode) != 0;
   }
 
   /** Whether this object is a copy for a snapshot that is not whole, so that nobody reads it. */
   public boolean isHalfCopy(KvReader state, long object) {
-    return KeptObjects.isHalf(state, object);
+    return SnapshotObjects.isHalf(state, object);
   }
 
   /** Begins to keep the bytes of a file. Names the object that must become a copy of it, if any. */
   public KeepObjectReply keepObject(
       KvTransaction transaction, List<SnapshotRecord> snapshots, long inode, long nowNs) {
-    return new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs)).keep(inode);
+    return new SnapshotObjects(transaction, snapshots, Timestamps.ofWall(nowNs)).keep(inode);
   }
 
   /**
@@ -341,7 +341,8 @@ public final class Namespace {
       long object,
       boolean whole,
       long nowNs) {
-    new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs)).kept(inode, object, whole);
+    new SnapshotObjects(transaction, snapshots, Timestamps.ofWall(nowNs))
+        .kept(inode, object, whole);
   }
 
   /** Removes some of what is kept for a snapshot that is being deleted. Returns whether more is. */
@@ -391,7 +392,7 @@ public final class Namespace {
    * removed. Returns false if there were none.
    */
   public boolean purgeSnapshot(KvTransaction transaction, long snapshot, int rowsMax) {
-    return KeptRows.forget(transaction, snapshot, rowsMax);
+    return SnapshotRowVersions.forget(transaction, snapshot, rowsMax);
   }
 
   /**
@@ -411,7 +412,7 @@ public final class Namespace {
    */
   public long doubtObjects(
       KvTransaction transaction, List<SnapshotRecord> snapshots, List<Long> objects, long nowNs) {
-    KeptObjects kept = new KeptObjects(transaction, snapshots, Timestamps.ofWall(nowNs));
+    SnapshotObjects kept = new SnapshotObjects(transaction, snapshots, Timestamps.ofWall(nowNs));
     long newest = 0;
     for (long object : objects) {
       newest = Math.max(newest, kept.doubt(object));

@@ -58,17 +58,17 @@ final class Orphans {
   static Collected collect(
       KvTransaction state, long id, List<SnapshotRecord> snapshots, Timestamp now) {
     if (state.get(KeyLayout.orphan(id)) == null
-        || !tryDropSegments(KeptRows.over(state, snapshots), id, now)) {
+        || !tryDropSegments(SnapshotRowVersions.over(state, snapshots), id, now)) {
       return null;
     }
-    if (new KeptObjects(state, snapshots, now).takeOver(new Rows(state).inode(id))) {
+    if (new SnapshotObjects(state, snapshots, now).takeOver(new Rows(state).inode(id))) {
       state.delete(KeyLayout.orphan(id));
       Change kept = new Change(state, now);
       kept.exempt(kept.inode(id));
       kept.save();
       return null;
     }
-    KvTransaction transaction = KeptRows.over(state, snapshots);
+    KvTransaction transaction = SnapshotRowVersions.over(state, snapshots);
     Change change = new Change(transaction, now);
     Inode inode = change.inode(id);
     deleteAll(transaction, KeyLayout.xattrs(id));

@@ -27,27 +27,31 @@ final class Pruning {
     this.state = state;
     this.snapshot = snapshot;
     this.before =
-        KeptRows.ids(snapshots).stream().filter(id -> id < snapshot).reduce(0L, Math::max);
+        SnapshotRowVersions.ids(snapshots).stream()
+            .filter(id -> id < snapshot)
+            .reduce(0L, Math::max);
     this.now = now;
   }
 
   /** Returns whether rows are left. */
   boolean step(int rowsMax) {
     List<byte[]> rows = new ArrayList<>();
-    state.scan(KeptRows.all(snapshot), (key, _) -> rows.add(key) && rows.size() < rowsMax);
+    state.scan(
+        SnapshotRowVersions.all(snapshot), (key, _) -> rows.add(key) && rows.size() < rowsMax);
     rows.forEach(this::prune);
     return rows.size() == rowsMax;
   }
 
   private void prune(byte[] row) {
     byte[] value = state.get(row);
-    byte[] key = KeptRows.keyIn(row);
+    byte[] key = SnapshotRowVersions.keyIn(row);
     state.delete(row);
     boolean older = before != 0 && Keys.number(key, Keys.FIRST_ID) < before;
-    if (older && state.get(KeptRows.key(before, key)) == null) {
-      state.put(KeptRows.key(before, key), value);
+    if (older && state.get(SnapshotRowVersions.key(before, key)) == null) {
+      state.put(SnapshotRowVersions.key(before, key), value);
     } else if (key[0] == KeyLayout.OBJECT) {
-      KeptObjects.release(state, KeptRows.decodeObject(KeptRows.decode(value)), now);
+      SnapshotObjects.release(
+          state, SnapshotRowVersions.decodeObject(SnapshotRowVersions.decode(value)), now);
     }
   }
 }

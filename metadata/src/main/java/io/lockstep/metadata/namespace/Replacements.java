@@ -13,9 +13,10 @@ import java.util.List;
  * snapshot. The old files cannot serve: newer snapshots may need their bytes, and a deleted object
  * never comes back (P15).
  *
- * <p>Until it gets its names, a replacement is a copy like those of {@link KeptObjects}. Its row is
- * stored among the kept rows of the snapshot, so that it is removed with the volume. Each try to
- * copy a file has a new object, so a late message of an earlier try changes nothing that counts.
+ * <p>Until it gets its names, a replacement is a copy like those of {@link SnapshotObjects}. Its
+ * row is stored among the kept rows of the snapshot, so that it is removed with the volume. Each
+ * try to copy a file has a new object, so a late message of an earlier try changes nothing that
+ * counts.
  *
  * <p>Confined to one operation of the log.
  */
@@ -35,7 +36,7 @@ final class Replacements {
   /** The replacement of a file, or null. */
   KeptObjectRecord of(long file) {
     byte[] row = state.get(key(file));
-    return row == null ? null : KeptRows.decodeObject(KeptRows.decode(row));
+    return row == null ? null : SnapshotRowVersions.decodeObject(SnapshotRowVersions.decode(row));
   }
 
   /** Up to {@code max} files that have a replacement, from {@code fromFile} on. */
@@ -43,9 +44,10 @@ final class Replacements {
     List<Long> files = new ArrayList<>();
     state.scan(
         key(fromFile),
-        KeptRows.key(snapshot, Keys.endOf(KeyLayout.REPLACEMENT)),
+        SnapshotRowVersions.key(snapshot, Keys.endOf(KeyLayout.REPLACEMENT)),
         (key, _) ->
-            files.add(Keys.number(KeptRows.keyIn(key), Keys.FIRST_ID)) && files.size() < max);
+            files.add(Keys.number(SnapshotRowVersions.keyIn(key), Keys.FIRST_ID))
+                && files.size() < max);
     return files;
   }
 
@@ -65,7 +67,7 @@ final class Replacements {
       return false;
     }
     Inode present = new Rows(state).inode(id);
-    KeptObjectRecord kept = KeptRows.decodeObject(view.get(KeyLayout.object(id)));
+    KeptObjectRecord kept = SnapshotRowVersions.decodeObject(view.get(KeyLayout.object(id)));
     boolean written = kept != null && kept.getWhole();
     boolean deleted = present == null || present.isDead();
     return written || deleted;
@@ -77,7 +79,7 @@ final class Replacements {
       discard(file);
     }
     Inode former = new Rows(view).inode(file);
-    long object = KeptObjects.make(state, former, now);
+    long object = SnapshotObjects.make(state, former, now);
     put(file, object, false);
     return FileCopy.newBuilder()
         .setFile(file)
@@ -106,7 +108,7 @@ final class Replacements {
 
   /** Leaves the replacement of a file to the reaper. */
   void discard(long file) {
-    KeptObjects.release(state, of(file), now);
+    SnapshotObjects.release(state, of(file), now);
     remove(file);
   }
 
@@ -117,10 +119,10 @@ final class Replacements {
 
   private void put(long file, long object, boolean whole) {
     KeptObjectRecord row = KeptObjectRecord.newBuilder().setObject(object).setWhole(whole).build();
-    state.put(key(file), KeptRows.encode(row.toByteArray()));
+    state.put(key(file), SnapshotRowVersions.encode(row.toByteArray()));
   }
 
   private byte[] key(long file) {
-    return KeptRows.key(snapshot, Keys.of(KeyLayout.REPLACEMENT, file));
+    return SnapshotRowVersions.key(snapshot, Keys.of(KeyLayout.REPLACEMENT, file));
   }
 }

@@ -32,8 +32,8 @@ import java.util.function.Consumer;
  * </pre>
  *
  * <p>Only COPYING needs the members and can fail, and it changes nothing that a mount could see.
- * The later phases change rows through {@link KeptRows} and leave files to the reaper, as a mount
- * does. So all snapshots stay as they are, also the newer ones.
+ * The later phases change rows through {@link SnapshotRowVersions} and leave files to the reaper,
+ * as a mount does. So all snapshots stay as they are, also the newer ones.
  *
  * <p>Confined to one operation of the log.
  */
@@ -54,7 +54,7 @@ public final class Reverting {
   private int rowsLeft;
 
   Reverting(KvTransaction state, long volume, VolumeSnapshotsRecord all, Timestamp now) {
-    this.state = KeptRows.over(state, all.getSnapshotsList());
+    this.state = SnapshotRowVersions.over(state, all.getSnapshotsList());
     this.volume = volume;
     this.revert = all.getRevert().toBuilder();
     this.view = new SnapshotView(state, all.getSnapshotsList(), revert.getSnapshot());
@@ -81,7 +81,7 @@ public final class Reverting {
         // It has ended, and this step is late.
       }
     }
-    KeptObjects.lossAmong(copies.values(), view).ifPresent(this::fail);
+    SnapshotObjects.lossAmong(copies.values(), view).ifPresent(this::fail);
     return RevertReply.newBuilder().setRevert(revert).addAllCopies(copies.values()).build();
   }
 

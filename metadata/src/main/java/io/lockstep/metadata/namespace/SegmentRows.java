@@ -13,7 +13,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Segment;
 import io.lockstep.wire.message.SegmentsReply;
 import io.lockstep.wire.posix.Layouts;
-import io.lockstep.wire.posix.SegmentCuts;
+import io.lockstep.wire.posix.SegmentTruncations;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -85,7 +85,7 @@ final class SegmentRows {
           Keys.endOf(KeyLayout.names(file)),
           (key, value) -> {
             Dentry entry = Dentry.ofName(KeyLayout.nameIn(key), value);
-            if (SegmentCuts.covers(cuts, offset(entry.name()), entry.inode())) {
+            if (SegmentTruncations.covers(cuts, offset(entry.name()), entry.inode())) {
               found.add(entry);
             }
             return found.size() < max;
@@ -97,7 +97,7 @@ final class SegmentRows {
   /** An empty segment does not count: a newer one may have taken its place. */
   boolean hasAll(long file, FileLayout layout) {
     long covered = layout.getHeadBytes();
-    for (Dentry entry : before(file, layout.getFloor(), Cutting.COUNTED_MAX)) {
+    for (Dentry entry : before(file, layout.getFloor(), SegmentTruncation.COUNTED_MAX)) {
       Inode segment = rows.inode(entry.inode());
       if (offset(entry.name()) != covered || segment == null || segment.size() == 0) {
         return false;

@@ -17,7 +17,7 @@ import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.message.TokenMessage;
 import io.lockstep.wire.posix.Layouts;
-import io.lockstep.wire.posix.SegmentCuts;
+import io.lockstep.wire.posix.SegmentTruncations;
 import io.lockstep.wire.posix.WriterTokens;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -132,10 +132,11 @@ final class Segments {
 
   /** A file must not grow into its rest, nor get too many cuts. */
   private static boolean admits(FileLayout present, LayoutChange asked) {
-    long offset = SegmentCuts.offset(asked.getLayout(), asked.getLayout().getFloor());
+    long offset = SegmentTruncations.offset(asked.getLayout(), asked.getLayout().getFloor());
     return present.hasRest()
         ? offset <= present.getRest().getOffset()
-        : !asked.getCut() || SegmentCuts.countBefore(present, offset) < SegmentCuts.MAX;
+        : !asked.getCut()
+            || SegmentTruncations.countBefore(present, offset) < SegmentTruncations.MAX;
   }
 
   void setTail(Inode file, long offset) {

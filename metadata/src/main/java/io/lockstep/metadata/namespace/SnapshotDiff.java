@@ -22,9 +22,9 @@ import java.util.TreeSet;
  * Finds the paths that differ between two snapshots, in a time that grows with the changes.
  *
  * <p>A directory is <i>common</i> if it has the same path in both. Each change in a common
- * directory has left a kept row between the snapshots ({@link KeptRows}). Other directories are
- * new, gone or moved. The caller descends into those, so that a cursor is only one key. Confined to
- * one query.
+ * directory has left a kept row between the snapshots ({@link SnapshotRowVersions}). Other
+ * directories are new, gone or moved. The caller descends into those, so that a cursor is only one
+ * key. Confined to one query.
  */
 public final class SnapshotDiff {
   /** In place of a snapshot: the present state. */
@@ -51,7 +51,7 @@ public final class SnapshotDiff {
     this.to = new SnapshotView(state, snapshots, toId);
     this.toPresent = toId == PRESENT;
     this.between =
-        KeptRows.ids(snapshots).stream()
+        SnapshotRowVersions.ids(snapshots).stream()
             .filter(id -> id >= Math.min(fromId, toId) && id < Math.max(fromId, toId))
             .toList();
   }

@@ -28,15 +28,16 @@ public final class SnapshotSpace {
     MeasureSnapshotReply.Builder sum = MeasureSnapshotReply.newBuilder();
     int[] seen = {0};
     state.scan(
-        KeptRows.key(snapshot, KeyLayout.object(cursor)),
-        KeptRows.key(snapshot, Keys.endOf(KeyLayout.OBJECT)),
+        SnapshotRowVersions.key(snapshot, KeyLayout.object(cursor)),
+        SnapshotRowVersions.key(snapshot, Keys.endOf(KeyLayout.OBJECT)),
         (key, value) -> {
-          long file = Keys.number(KeptRows.keyIn(key), Keys.FIRST_ID);
+          long file = Keys.number(SnapshotRowVersions.keyIn(key), Keys.FIRST_ID);
           if (seen[0]++ == filesMax) {
             sum.setCursor(file);
             return false;
           }
-          long object = KeptRows.decodeObject(KeptRows.decode(value)).getObject();
+          long object =
+              SnapshotRowVersions.decodeObject(SnapshotRowVersions.decode(value)).getObject();
           if (object != 0) {
             Inode kept = new Rows(state).inode(object);
             long bytes = kept.usageBytes();
@@ -53,10 +54,10 @@ public final class SnapshotSpace {
   private boolean isShared(long file) {
     for (SnapshotRecord each : older.reversed()) {
       long id = each.getSnapshot();
-      if (file > id || state.get(KeptRows.key(id, KeyLayout.object(file))) != null) {
+      if (file > id || state.get(SnapshotRowVersions.key(id, KeyLayout.object(file))) != null) {
         return false;
       }
-      if (!KeptRows.isDeleting(each)) {
+      if (!SnapshotRowVersions.isDeleting(each)) {
         return true;
       }
     }

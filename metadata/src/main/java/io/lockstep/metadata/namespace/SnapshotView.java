@@ -18,7 +18,8 @@ import java.util.TreeSet;
 
 /**
  * The names, attributes and xattrs of a volume as of one snapshot. For each key, the first row that
- * was kept for this snapshot or a newer one counts, else the present row ({@link KeptRows}).
+ * was kept for this snapshot or a newer one counts, else the present row ({@link
+ * SnapshotRowVersions}).
  *
  * <p>The present rows are those of all volumes. The caller asks only for inodes of the volume of
  * the snapshot. Confined to one query.
@@ -40,7 +41,7 @@ public final class SnapshotView implements KvReader {
   public SnapshotView(KvReader state, List<SnapshotRecord> snapshots, long snapshot) {
     this.state = state;
     this.snapshot = snapshot;
-    this.layers = new ArrayList<>(KeptRows.ids(snapshots));
+    this.layers = new ArrayList<>(SnapshotRowVersions.ids(snapshots));
     layers.removeIf(each -> each < snapshot);
     Collections.reverse(layers);
   }
@@ -51,9 +52,9 @@ public final class SnapshotView implements KvReader {
       return null;
     }
     for (int i = layers.size() - 1; i >= 0; i--) {
-      byte[] kept = state.get(KeptRows.key(layers.get(i), key));
+      byte[] kept = state.get(SnapshotRowVersions.key(layers.get(i), key));
       if (kept != null) {
-        return KeptRows.decode(kept);
+        return SnapshotRowVersions.decode(kept);
       }
     }
     return state.get(key);
@@ -73,7 +74,8 @@ public final class SnapshotView implements KvReader {
     if (file.getType() != FileType.REGULAR || Layouts.objectSize(file) == 0) {
       return 0;
     }
-    KeptObjectRecord kept = KeptRows.decodeObject(get(KeyLayout.object(file.getInode())));
+    KeptObjectRecord kept =
+        SnapshotRowVersions.decodeObject(get(KeyLayout.object(file.getInode())));
     if (kept == null || !kept.getWhole()) {
       return file.getInode();
     }
@@ -94,10 +96,10 @@ public final class SnapshotView implements KvReader {
     TreeSet<byte[]> keys = new TreeSet<>(Arrays::compareUnsigned);
     for (long layer : layers) {
       state.scan(
-          KeptRows.key(layer, from),
-          KeptRows.key(layer, Keys.endOf(KeyLayout.OBJECT)),
+          SnapshotRowVersions.key(layer, from),
+          SnapshotRowVersions.key(layer, Keys.endOf(KeyLayout.OBJECT)),
           (kept, _) -> {
-            byte[] key = KeptRows.keyIn(kept);
+            byte[] key = SnapshotRowVersions.keyIn(kept);
             keys.add(key);
             return keys.size() <= max || !Arrays.equals(keys.pollLast(), key);
           });
@@ -124,8 +126,11 @@ public final class SnapshotView implements KvReader {
     Window(byte[] from, byte[] to) {
       read(from, to, false);
       for (long layer : layers) {
-        byte[] last = to == null ? Keys.endOf(KeptRows.all(layer)) : KeptRows.key(layer, to);
-        read(KeptRows.key(layer, from), last, true);
+        byte[] last =
+            to == null
+                ? Keys.endOf(SnapshotRowVersions.all(layer))
+                : SnapshotRowVersions.key(layer, to);
+        read(SnapshotRowVersions.key(layer, from), last, true);
       }
     }
 
@@ -135,13 +140,13 @@ public final class SnapshotView implements KvReader {
           from,
           to,
           (found, value) -> {
-            byte[] key = kept ? KeptRows.keyIn(found) : found;
+            byte[] key = kept ? SnapshotRowVersions.keyIn(found) : found;
             count[0]++;
             if (count[0] > WINDOW_ROWS) {
               end = end == null || Arrays.compareUnsigned(key, end) < 0 ? key : end;
               return false;
             }
-            rows.put(key, kept ? KeptRows.decode(value) : value);
+            rows.put(key, kept ? SnapshotRowVersions.decode(value) : value);
             return true;
           });
     }

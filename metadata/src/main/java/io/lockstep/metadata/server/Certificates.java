@@ -55,7 +55,7 @@ import org.slf4j.LoggerFactory;
  * is repeated. Secrets of tokens are neither stored nor logged, only their hashes.
  *
  * <p>Runs on the query threads, because a signature takes a millisecond. Immutable, but for its
- * {@link FirstAnswers}.
+ * {@link CommandReplyCache}.
  */
 final class Certificates {
   static final Set<BodyCase> KINDS =
@@ -77,12 +77,12 @@ final class Certificates {
 
   private final MasterContext ports;
   private final QueryThreads threads;
-  private final LastingParts.MasterName name;
+  private final ProcessScopedParts.MasterName name;
   private final IdentityOperations identities = new IdentityOperations(IdentityRules.PRODUCTION);
   private final SecureRandom random = new SecureRandom();
-  private final FirstAnswers tokens = new FirstAnswers();
+  private final CommandReplyCache tokens = new CommandReplyCache();
 
-  Certificates(MasterContext ports, QueryThreads threads, LastingParts.MasterName name) {
+  Certificates(MasterContext ports, QueryThreads threads, ProcessScopedParts.MasterName name) {
     this.ports = ports;
     this.threads = threads;
     this.name = name;

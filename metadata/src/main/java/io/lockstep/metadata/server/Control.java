@@ -19,7 +19,7 @@ import io.lockstep.wire.message.RenewSessionReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionKind;
-import io.lockstep.wire.message.SetTenure;
+import io.lockstep.wire.message.SetReclaimRight;
 import io.lockstep.wire.message.StatFilesystem;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -34,7 +34,7 @@ final class Control {
 
   private final Leadership lead;
   private final MasterContext context;
-  private final LastingParts.MasterName name;
+  private final ProcessScopedParts.MasterName name;
   private final Quotas quotas;
   private final Heartbeats heartbeats;
 
@@ -66,7 +66,7 @@ final class Control {
 
   private void route(Request request, PeerIdentity peer, Consumer<Reply> then) {
     switch (request.getBodyCase()) {
-      case RENEW_SESSION -> afterTenure(request, () -> renew(request, peer, then));
+      case RENEW_SESSION -> afterReclaimRight(request, () -> renew(request, peer, then));
       case CLOSE_SESSION -> close(request.getSession(), then);
       case STAT_FILESYSTEM -> then.accept(statFilesystem(request.getStatFilesystem()));
       case GET_QUOTA_ROOM ->
@@ -107,7 +107,7 @@ final class Control {
       case ADVANCE_MIRROR ->
           lead.mirrors.advance(request.getSession(), request.getAdvanceMirror(), then);
       case ASK_SOURCE -> lead.mirrors.ask(request.getSession(), request.getAskSource(), then);
-      case LIST_EVENTS -> then.accept(Historian.list(context, request.getListEvents()));
+      case LIST_EVENTS -> then.accept(EventRecorder.list(context, request.getListEvents()));
       case NOTE_ACTION -> then.accept(Replies.OK); // The ChangeRecorder does the rest.
       case LIST_VOLUMES -> then.accept(lead.status.volumes(request.getListVolumes()));
       case GET_VOLUME -> then.accept(lead.status.volume(request.getGetVolume().getName()));
@@ -205,18 +205,19 @@ final class Control {
 
   // ---- sessions
 
-  /** A patient mount gets its tenure with its first renewal at feature level 4 (P32). */
-  private void afterTenure(Request renewal, Runnable then) {
+  /** A hard mount gets its reclaim right with its first renewal at feature level 4 (P32). */
+  private void afterReclaimRight(Request renewal, Runnable then) {
     Sessions sessions = lead.lasting.sessions();
     long session = renewal.getSession();
-    if (renewal.getRenewSession().getPatient()
+    if (renewal.getRenewSession().getHard()
         && sessions.kind(session) != SessionKind.MIRROR_WRITER
         && sessions.kind(session) != SessionKind.MIRROR_READER
-        && sessions.tenure(session) == 0
+        && sessions.reclaimRight(session) == 0
         && sessions.contains(session)
         && context.level() >= FeatureLevel.FOURTH) {
       context.log(
-          LogOperation.newBuilder().setSetTenure(SetTenure.newBuilder().setSession(session)),
+          LogOperation.newBuilder()
+              .setSetReclaimRight(SetReclaimRight.newBuilder().setSession(session)),
           _ -> then.run());
     } else {
       then.run();
@@ -254,7 +255,7 @@ final class Control {
                             ? 0
                             : openTable.leaseBudget(
                                 session, peer.level(), lead.lasting.lockd().leasesMax()))
-                    .setTenure(sessions.tenure(session))
+                    .setReclaimRight(sessions.reclaimRight(session))
                     .setWantsOpenInodes(!openTable.isComplete(session))
                     .setLockdTerm(lead.lasting.lockdTerm().getAsLong())
                     .addAllEpochs(lead.sets.epochsOf(sessions.volume(session)))

@@ -85,11 +85,11 @@ final class Heartbeats {
     }
     lead.oldCopies.distrust(
         said,
-        pardoned -> {
-          if (pardoned) {
+        readmitted -> {
+          if (readmitted) {
             refusal
                 .getRegisterDaemonBuilder()
-                .setPardon(lead.stamps.of(id))
+                .setReadmission(lead.stamps.of(id))
                 .setLevel(context.level());
           }
           then.accept(refusal.build());

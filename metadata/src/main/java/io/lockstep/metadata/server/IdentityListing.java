@@ -113,7 +113,9 @@ final class IdentityListing {
   private List<SessionRecord> away() {
     Set<List<String>> taken =
         catalogue.sessions().stream().map(IdentityListing::place).collect(Collectors.toSet());
-    return catalogue.estates().stream().filter(each -> !taken.contains(place(each))).toList();
+    return catalogue.courtesyStates().stream()
+        .filter(each -> !taken.contains(place(each)))
+        .toList();
   }
 
   private static List<String> place(SessionRecord session) {

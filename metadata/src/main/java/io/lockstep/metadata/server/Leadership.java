@@ -14,8 +14,8 @@ import io.lockstep.metadata.server.backups.AutomaticBackups;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.names.InodeIndexer;
 import io.lockstep.metadata.server.names.Reaper;
-import io.lockstep.metadata.server.sessions.AccountKeeper;
-import io.lockstep.metadata.server.sessions.EstateExpiry;
+import io.lockstep.metadata.server.sessions.AccountMaintenance;
+import io.lockstep.metadata.server.sessions.CourtesyStateExpiry;
 import io.lockstep.metadata.server.sessions.LeaseRoom;
 import io.lockstep.metadata.server.sessions.SessionAdmission;
 import io.lockstep.metadata.server.sessions.Sessions;
@@ -38,15 +38,15 @@ import io.lockstep.metadata.server.sets.Stamps;
 import io.lockstep.metadata.server.sets.Volumes;
 import io.lockstep.metadata.server.snapshots.Clones;
 import io.lockstep.metadata.server.snapshots.DirtySync;
-import io.lockstep.metadata.server.snapshots.MirrorKeeper;
+import io.lockstep.metadata.server.snapshots.MirrorCoordinator;
 import io.lockstep.metadata.server.snapshots.Reverts;
-import io.lockstep.metadata.server.snapshots.RoomMaker;
+import io.lockstep.metadata.server.snapshots.SnapshotEviction;
 import io.lockstep.metadata.server.snapshots.SnapshotScheduler;
 import io.lockstep.metadata.server.snapshots.Snapshots;
 import io.lockstep.metadata.server.space.SpaceSurveys;
 import io.lockstep.metadata.sets.BadPaths;
-import io.lockstep.metadata.sets.KeeperRules;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerRules;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CloneRecord;
@@ -69,8 +69,8 @@ import org.slf4j.LoggerFactory;
  * One lead of a master: all that it builds when it begins to lead, and drops when that ends.
  *
  * <p>To add a background job, build it here with {@link #context}, and call it from {@link #tick}.
- * Its timers and answers end with the lead. An answer from one of the {@link LastingParts}, such as
- * lockd, must come back through {@link MasterContext#enter} for that.
+ * Its timers and answers end with the lead. An answer from one of the {@link ProcessScopedParts},
+ * such as lockd, must come back through {@link MasterContext#enter} for that.
  *
  * <p>Confined to the master agent.
  */
@@ -78,7 +78,7 @@ final class Leadership {
   private static final Logger LOG = LoggerFactory.getLogger(Leadership.class);
   private static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
-  final LastingParts lasting;
+  final ProcessScopedParts lasting;
   final MasterContext context;
   final Daemons daemons;
   final MasterSettler settler;
@@ -96,7 +96,7 @@ final class Leadership {
   final Upgrades upgrades;
   final LockdHost lockdHost;
   final Snapshots snapshots;
-  final MirrorKeeper mirrors;
+  final MirrorCoordinator mirrors;
   final CallBacks callBacks;
   final MountReports reports;
   final Stamps stamps;
@@ -104,18 +104,18 @@ final class Leadership {
   final ReplicaOrders replicaOrders;
   final SpaceSurveys surveys;
   final AutomaticBackups backups;
-  final AccountKeeper accounts;
+  final AccountMaintenance accounts;
   final RevokedCertificates revoked;
   private final Sessions sessions;
   private final Reaper reaper;
   private final InodeIndexer indexer;
   private final OrphanMarks orphans;
   private final SnapshotScheduler scheduler;
-  private final RoomMaker roomMaker;
-  private final EstateExpiry estates;
+  private final SnapshotEviction snapshotEviction;
+  private final CourtesyStateExpiry courtesyStates;
   private final Reverts reverts;
   private final Clones clones;
-  private final Historian historian;
+  private final EventRecorder historian;
 
   // From the log, for the answers to heartbeats.
   long healBytesPerSecond;
@@ -123,10 +123,10 @@ final class Leadership {
   /** Whether a fallback has brought back files that this term of lockd has seen deleted. */
   private boolean needsTerm;
 
-  Leadership(LastingParts lasting) {
+  Leadership(ProcessScopedParts lasting) {
     this.lasting = lasting;
-    KeeperTimes times = lasting.options().keeperTimes();
-    KeeperRules rules = lasting.rules();
+    ControllerTimes times = lasting.options().controllerTimes();
+    ControllerRules rules = lasting.rules();
     ReplicaSets.Keeping keeping = new ReplicaSets.Keeping(times, rules);
     Namespace namespace = lasting.namespace();
     Lockd lockd = lasting.lockd();
@@ -170,19 +170,20 @@ final class Leadership {
     backups = new AutomaticBackups(context, lasting.threads(), daemons, lasting.name().cluster());
     orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
-    roomMaker = new RoomMaker(context, snapshots, sets, daemons);
-    mirrors = new MirrorKeeper(context, namespace, snapshots, roomMaker);
-    estates = new EstateExpiry(context, namespace, lasting.openTable(), this::lacksRoom);
+    snapshotEviction = new SnapshotEviction(context, snapshots, sets, daemons);
+    mirrors = new MirrorCoordinator(context, namespace, snapshots, snapshotEviction);
+    courtesyStates =
+        new CourtesyStateExpiry(context, namespace, lasting.openTable(), this::lacksRoom);
     reverts = new Reverts(context, sets, settler);
     clones = new Clones(context, volumes, sets, settler, daemons);
     surveys = new SpaceSurveys(context, lasting.threads(), lasting.changes(), status::volume);
     revoked = new RevokedCertificates(lockdHost::revoke);
-    accounts = new AccountKeeper(context, sessions);
-    historian = new Historian(context, lasting, daemons, accounts);
+    accounts = new AccountMaintenance(context, sessions);
+    historian = new EventRecorder(context, lasting, daemons, accounts);
   }
 
   private boolean lacksRoom() {
-    return roomMaker.isAnyDiskNearlyFull() || daemons.isAnyFull();
+    return snapshotEviction.isAnyDiskNearlyFull() || daemons.isAnyFull();
   }
 
   /** Loads the state that the log has built, and continues what a former leader left half done. */
@@ -235,7 +236,7 @@ final class Leadership {
     sets.tick();
     deleted.tick();
     growth.tick();
-    estates.tick();
+    courtesyStates.tick();
     reaper.tick();
     indexer.tick();
     accounts.tick();
@@ -288,7 +289,7 @@ final class Leadership {
         snapshots.expire(volume.getVolume(), ofVolume);
       }
     }
-    roomMaker.tick(all);
+    snapshotEviction.tick(all);
   }
 
   /**

@@ -6,10 +6,10 @@ import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.server.context.MasterContext;
-import io.lockstep.metadata.server.sessions.EstateExpiry;
+import io.lockstep.metadata.server.sessions.CourtesyStateExpiry;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
-import io.lockstep.metadata.server.snapshots.ObjectKeeper;
+import io.lockstep.metadata.server.snapshots.ObjectPreserver;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.EndSession;
 import io.lockstep.wire.message.LogOperation;
@@ -43,10 +43,10 @@ final class LockdHost implements Master {
 
   private final MasterContext ports;
   private final Lockd lockd;
-  private final LastingParts lasting;
+  private final ProcessScopedParts lasting;
   private final ReplicaSets board;
   private final MasterSettler settler;
-  private final ObjectKeeper keeper;
+  private final ObjectPreserver preserver;
   private final Status status;
 
   /** Counts the terms of this lead. Only the newest may begin. */
@@ -54,7 +54,7 @@ final class LockdHost implements Master {
 
   LockdHost(
       MasterContext ports,
-      LastingParts lasting,
+      ProcessScopedParts lasting,
       ReplicaSets board,
       MasterSettler settler,
       Status status) {
@@ -63,13 +63,13 @@ final class LockdHost implements Master {
     this.lasting = lasting;
     this.board = board;
     this.settler = settler;
-    this.keeper = new ObjectKeeper(ports, lasting.namespace(), board, settler);
+    this.preserver = new ObjectPreserver(ports, lasting.namespace(), board, settler);
     this.status = status;
   }
 
   /** Begins a term of lockd, which ends the one before. */
   void beginTerm() {
-    keeper.onNewTerm();
+    preserver.onNewTerm();
     lockd.prepare();
     logStart(++terms);
   }
@@ -99,14 +99,15 @@ final class LockdHost implements Master {
    */
   void endSession(long session, boolean clean, String reason, Consumer<Reply> then) {
     EndSession.Builder end = EndSession.newBuilder().setSession(session).setReason(reason);
-    end.setLeavesEstate(!clean && hasTenure(session));
+    end.setLeavesCourtesyState(!clean && hasReclaimRight(session));
     ports.log(
         LogOperation.newBuilder().setEndSession(end),
         reply -> {
           if (Replies.isOk(reply)) {
             lockd.onSessionEnded(session, clean);
-            if (end.getLeavesEstate()) {
-              // Those who wait get their turn before an heir has the delegations again.
+            if (end.getLeavesCourtesyState()) {
+              // Those who wait get their turn before a reclaiming session has the delegations
+              // again.
               lasting.delegations().onGivenBack();
             }
           }
@@ -180,12 +181,12 @@ final class LockdHost implements Master {
   }
 
   @Override
-  public boolean hasTenure(long session) {
-    return lasting.sessions().tenure(session) != 0;
+  public boolean hasReclaimRight(long session) {
+    return lasting.sessions().reclaimRight(session) != 0;
   }
 
   @Override
-  public void endTenure(long session, Consumer<ErrorCode> then) {
+  public void endReclaimRight(long session, Consumer<ErrorCode> then) {
     if (ports.level() < FeatureLevel.FOURTH) {
       then.accept(ErrorCode.OK);
       return;
@@ -195,7 +196,8 @@ final class LockdHost implements Master {
         ErrorCode.NOT_LEADER,
         done ->
             ports.log(
-                EstateExpiry.endOfTenure(session), reply -> done.accept(Replies.code(reply))));
+                CourtesyStateExpiry.endOfReclaimRight(session),
+                reply -> done.accept(Replies.code(reply))));
   }
 
   @Override
@@ -214,7 +216,7 @@ final class LockdHost implements Master {
 
   @Override
   public void keep(long inode, Token token, Token seal, Consumer<ErrorCode> then) {
-    serve(then, ErrorCode.NOT_LEADER, done -> keeper.keep(inode, token, seal, done));
+    serve(then, ErrorCode.NOT_LEADER, done -> preserver.keep(inode, token, seal, done));
   }
 
   @Override

@@ -108,7 +108,7 @@ final class MasterRequests {
     if (request.getSetAttributes().hasFlags()
         || request.getSetAttributes().getLeaseEnded()
         || request.hasGiveUpSets()
-        || request.getOpenSession().getTenure() != 0
+        || request.getOpenSession().getReclaimRight() != 0
         || request.getApplyChanges().getChangesList().stream()
             .anyMatch(ApplyChanges.Change::hasCaughtUp)
         || namesClass(request)

@@ -41,7 +41,7 @@ import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.ForeignDaemons;
 import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.space.ChangedVolumes;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
@@ -115,7 +115,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private final RoomGate room;
   private final boolean withholdsNames;
   private final Certificates certificates;
-  private final LastingParts lasting;
+  private final ProcessScopedParts lasting;
   private final AtomicBoolean started = new AtomicBoolean();
   private final OpenTable openTable;
   private final ObjectVolumes objectVolumes;
@@ -176,7 +176,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         lockd,
         MasterAgents.threads(clock, options.queryThreads(), failures),
         events -> MasterRaft.open(directory, options.raft(), peers, clock, events),
-        KeeperRules.PRODUCTION,
+        ControllerRules.PRODUCTION,
         (what, failure) -> {
           maybeMarkOld(directory, failure);
           failures.onFailure(what, failure);
@@ -212,13 +212,13 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       Lockd lockd,
       MasterAgents agents,
       ReplicatedLog.Opener log,
-      KeeperRules keeperRules,
+      ControllerRules controllerRules,
       AgentThread.FailureHandler failures)
       throws IOException {
     this.build = Build.current(options.version());
     this.namespace = new Namespace();
-    this.withholdsNames = keeperRules.withholdsNames();
-    this.state = new MasterState(namespace, keeperRules.placement());
+    this.withholdsNames = controllerRules.withholdsNames();
+    this.state = new MasterState(namespace, controllerRules.placement());
     this.agents = agents;
     this.agent = agents.control();
     this.clock = agent.clock();
@@ -235,17 +235,17 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     DelegationRecalls delegations =
         new DelegationRecalls(context, sessions, this::hasRoomToDelegate);
     this.room = new RoomGate(context, delegations, () -> raft.group().getLacksRoom());
-    LastingParts.MasterName name =
-        new LastingParts.MasterName(
+    ProcessScopedParts.MasterName name =
+        new ProcessScopedParts.MasterName(
             raft.cluster(), options.version(), () -> address, raft::masterAddresses);
     this.mutations =
         new Mutations(
             context, namespace, sessions, openTable, delegations, lockd, () -> lockdTerm, room);
     this.certificates = new Certificates(context, threads, name);
     this.lasting =
-        new LastingParts(
+        new ProcessScopedParts(
             options,
-            keeperRules,
+            controllerRules,
             name,
             context,
             raft,

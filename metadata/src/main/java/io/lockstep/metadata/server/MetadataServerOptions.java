@@ -4,7 +4,7 @@ import io.lockstep.core.Check;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Times;
 import io.lockstep.metadata.raft.RaftOptions;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.metadata.store.MasterDirectory;
 import java.nio.file.Path;
 
@@ -18,7 +18,7 @@ import java.nio.file.Path;
  * @param version of this program, shown to users
  * @param raft options of the log
  * @param times of sessions and calls
- * @param keeperTimes of the controllers of replica sets
+ * @param controllerTimes of the controllers of replica sets
  * @param queryThreads number of threads that answer queries
  * @param entriesInFlightMax log entries that may be in flight at once
  * @param firstLevel the feature level at which a new cluster begins
@@ -30,7 +30,7 @@ public record MetadataServerOptions(
     String version,
     RaftOptions raft,
     Times times,
-    KeeperTimes keeperTimes,
+    ControllerTimes controllerTimes,
     int queryThreads,
     int entriesInFlightMax,
     int firstLevel) {
@@ -48,7 +48,7 @@ public record MetadataServerOptions(
       String version,
       RaftOptions raft,
       Times times,
-      KeeperTimes keeperTimes,
+      ControllerTimes controllerTimes,
       int queryThreads,
       int entriesInFlightMax) {
     this(
@@ -58,7 +58,7 @@ public record MetadataServerOptions(
         version,
         raft,
         times,
-        keeperTimes,
+        controllerTimes,
         queryThreads,
         entriesInFlightMax,
         FeatureLevel.HIGHEST);
@@ -73,7 +73,7 @@ public record MetadataServerOptions(
         version,
         RaftOptions.SINGLE,
         Times.DEFAULT,
-        KeeperTimes.DEFAULT,
+        ControllerTimes.DEFAULT,
         2,
         1);
   }
@@ -87,7 +87,7 @@ public record MetadataServerOptions(
         version,
         raft,
         times,
-        keeperTimes,
+        controllerTimes,
         queryThreads,
         entriesInFlightMax,
         firstLevel);
@@ -102,7 +102,7 @@ public record MetadataServerOptions(
         version,
         new RaftOptions(raft.snapshotEntries(), true, raft.install(), raft.seeds()),
         times,
-        keeperTimes,
+        controllerTimes,
         queryThreads,
         entriesInFlightMax,
         firstLevel);
@@ -116,13 +116,13 @@ public record MetadataServerOptions(
         version,
         newRaft,
         times,
-        keeperTimes,
+        controllerTimes,
         queryThreads,
         entriesInFlightMax,
         firstLevel);
   }
 
-  public MetadataServerOptions withTimes(Times newTimes, KeeperTimes newKeeperTimes) {
+  public MetadataServerOptions withTimes(Times newTimes, ControllerTimes newControllerTimes) {
     return new MetadataServerOptions(
         dataDirectory,
         cluster,
@@ -130,7 +130,7 @@ public record MetadataServerOptions(
         version,
         raft,
         newTimes,
-        newKeeperTimes,
+        newControllerTimes,
         queryThreads,
         entriesInFlightMax,
         firstLevel);
@@ -144,7 +144,7 @@ public record MetadataServerOptions(
         version,
         raft,
         times,
-        keeperTimes,
+        controllerTimes,
         queryThreads,
         max,
         firstLevel);
@@ -158,7 +158,7 @@ public record MetadataServerOptions(
         version,
         raft,
         times,
-        keeperTimes,
+        controllerTimes,
         queryThreads,
         entriesInFlightMax,
         level);

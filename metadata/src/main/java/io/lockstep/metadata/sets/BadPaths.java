@@ -20,10 +20,10 @@ public final class BadPaths {
 
   private record Complaint(String machine, long atNs) {}
 
-  private final KeeperRules rules;
+  private final ControllerRules rules;
   private final Map<UUID, Complaint> complaints = new HashMap<>();
 
-  public BadPaths(KeeperRules rules) {
+  public BadPaths(ControllerRules rules) {
     this.rules = rules;
   }
 

@@ -7,7 +7,7 @@ import io.lockstep.core.Member;
  * is logged. Confined to its {@link ReplicaSetController}.
  */
 final class MemberWatch {
-  private final KeeperTimes times;
+  private final ControllerTimes times;
   // 0 = not heard since this master leads.
   private long incarnation;
   private long firstHeardNs;
@@ -24,7 +24,7 @@ final class MemberWatch {
   private boolean heardSinceFailure;
   private int adoptFailures;
 
-  MemberWatch(KeeperTimes times) {
+  MemberWatch(ControllerTimes times) {
     this.times = times;
   }
 

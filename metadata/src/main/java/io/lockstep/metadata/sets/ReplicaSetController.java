@@ -77,8 +77,8 @@ public final class ReplicaSetController {
     }
   }
 
-  private final KeeperTimes times;
-  private final KeeperRules rules;
+  private final ControllerTimes times;
+  private final ControllerRules rules;
   private final long startNs;
   private final Map<Integer, MemberWatch> watches = new HashMap<>();
   private final ArrayDeque<FailureReport> reports = new ArrayDeque<>();
@@ -97,7 +97,8 @@ public final class ReplicaSetController {
   /** The pause after a failed settle: another try at once would fail in the same way. */
   private final RetryPause settlePause = new RetryPause(SETTLE_PAUSE_NS, SETTLE_PAUSE_MAX_NS);
 
-  public ReplicaSetController(SetConfig config, KeeperTimes times, KeeperRules rules, long nowNs) {
+  public ReplicaSetController(
+      SetConfig config, ControllerTimes times, ControllerRules rules, long nowNs) {
     this.config = config;
     this.times = times;
     this.rules = rules;

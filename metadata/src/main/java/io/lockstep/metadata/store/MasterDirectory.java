@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * raft/      the Raft log, by Ratis
  * state/     the live store, and its checkpoints
  * damage-... what the next start has to mend: see {@link DamageNotes}
- * damaged-N/ what this master has given up: see {@link MasterAsides}
+ * damaged-N/ what this master has given up: see {@link DamagedDirectories}
  * before-restore-N/ what a {@link Replacement} has moved there
  * </pre>
  *
@@ -212,7 +212,7 @@ public final class MasterDirectory implements AutoCloseable {
     return Files.exists(path.resolve("raft"))
         && MasterIdentity.isLost(file)
         && (Files.exists(file)
-            || !(new MasterAsides(path).awaitsLog()
+            || !(new DamagedDirectories(path).awaitsLog()
                 || Files.exists(path.resolve(ReplacementFiles.PARTIAL))));
   }
 
@@ -327,7 +327,7 @@ public final class MasterDirectory implements AutoCloseable {
    * knew. This object is of no use afterwards.
    */
   public Path putAside() throws IOException {
-    Path aside = putAside(new MasterAsides(path).add());
+    Path aside = putAside(new DamagedDirectories(path).add());
     for (MasterDamage.Part part : MasterDamage.Part.values()) {
       new DamageNotes(path).drop(part);
     }
@@ -363,12 +363,12 @@ public final class MasterDirectory implements AutoCloseable {
 
   /** A new directory for what this master gives up by itself. Only the last two are kept. */
   public Path newAside(String reason) throws IOException {
-    return new MasterAsides(path).add(reason);
+    return new DamagedDirectories(path).add(reason);
   }
 
   /** Ends a {@link #putAside} that was interrupted. Returns null if there is none. */
   public static @Nullable Path finishPutAside(Path path) throws IOException {
-    Path aside = new MasterAsides(path).last();
+    Path aside = new DamagedDirectories(path).last();
     if (Files.exists(path.resolve("identity")) || !Files.exists(aside.resolve("identity"))) {
       return null;
     }
@@ -393,7 +393,7 @@ public final class MasterDirectory implements AutoCloseable {
   private static boolean isOfNobody(Path entry) {
     String name = String.valueOf(entry.getFileName());
     return BEFORE_IDENTITY.contains(name)
-        || name.startsWith(MasterAsides.PREFIX)
+        || name.startsWith(DamagedDirectories.PREFIX)
         || name.startsWith(DamageNotes.PREFIX);
   }
 

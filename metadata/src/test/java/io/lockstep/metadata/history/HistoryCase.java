@@ -35,7 +35,7 @@ abstract class HistoryCase {
   long nowMs = 1_800_000_000_000L;
   boolean logWorks = true;
   private final MasterState master = new MasterState(new Namespace());
-  private Chronicle chronicle;
+  private EventDetector chronicle;
   private long beganMs;
   private long cursor;
 
@@ -60,7 +60,7 @@ abstract class HistoryCase {
   }
 
   void elect() {
-    chronicle = new Chronicle();
+    chronicle = new EventDetector();
     beganMs = nowMs;
   }
 

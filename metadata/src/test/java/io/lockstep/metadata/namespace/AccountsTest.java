@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.metadata.catalogue.TightAccounts;
+import io.lockstep.metadata.catalogue.NearLimitAccounts;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.wire.Replies;
@@ -217,7 +217,7 @@ class AccountsTest {
     for (int id = 1; id <= 200; id++) {
       set(SetQuota.newBuilder().setUser(id).setMaxBytes(5000 + id).setMaxFiles(300 - id));
     }
-    TightAccounts pass = new TightAccounts();
+    NearLimitAccounts pass = new NearLimitAccounts();
     while (!this.<Boolean>accounts(all -> pass.step(all, 30))) {
       assertThat(pass.fullest()).isNotEmpty();
     }

@@ -152,7 +152,9 @@ final class LoggedVolume {
     }
   }
 
-  /** Creates as an heir does (P32), with a number that may be older than the snapshots. */
+  /**
+   * Creates as a reclaiming session does (P32), with a number that may be older than the snapshots.
+   */
   void createLate(long parent, String name, FileType type, long reserved) {
     Request.Builder request = Request.newBuilder();
     request.getCreateInodeBuilder().setParent(parent).setName(Tree.bytes(name)).setType(type);
@@ -234,7 +236,7 @@ final class LoggedVolume {
   void prune(int rowsMax) {
     PruneSnapshot.Builder prune = PruneSnapshot.newBuilder().setVolume(id).setRowsMax(rowsMax);
     snapshots().getSnapshotsList().stream()
-        .filter(KeptRows::isDeleting)
+        .filter(SnapshotRowVersions::isDeleting)
         .forEach(each -> log(entry().setPruneSnapshot(prune.setSnapshot(each.getSnapshot()))));
   }
 

@@ -56,8 +56,8 @@ public final class NamespaceAudit {
   }
 
   private void noteKept(byte[] key, byte[] value) {
-    if (KeptRows.keyIn(key)[0] == KeyLayout.OBJECT) {
-      KeptObjectRecord record = KeptRows.decodeObject(KeptRows.decode(value));
+    if (SnapshotRowVersions.keyIn(key)[0] == KeyLayout.OBJECT) {
+      KeptObjectRecord record = SnapshotRowVersions.decodeObject(SnapshotRowVersions.decode(value));
       kept.put(record.getObject(), record.getWhole());
     }
   }

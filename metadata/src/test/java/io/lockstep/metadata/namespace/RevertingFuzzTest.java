@@ -35,7 +35,8 @@ final class RevertingFuzzTest {
     USES_THE_COPY_OF_AN_EARLIER_TRY(
         Patch.of(Replacements.class, "begun.getObject() != copy.getTo()", "false")),
     KEEPS_NO_ROWS(
-        Patch.of(Reverting.class, "KeptRows.over(state, all.getSnapshotsList())", "state"));
+        Patch.of(
+            Reverting.class, "SnapshotRowVersions.over(state, all.getSnapshotsList())", "state"));
 
     private final Patch patch;
 

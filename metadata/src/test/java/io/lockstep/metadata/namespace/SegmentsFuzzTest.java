@@ -6,7 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.metadata.catalogue.CutFiles;
+import io.lockstep.metadata.catalogue.TruncatedFiles;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AddSegment;
@@ -163,7 +163,7 @@ class SegmentsFuzzTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {0, 2, Cutting.COUNTED_MAX})
+  @ValueSource(ints = {0, 2, SegmentTruncation.COUNTED_MAX})
   void cutFreesBlocksAndQuotaAtOnceAndItsRestInSteps(int staying) {
     long file = volume.file("f", 0);
     resize(file, (staying + 6) * SEGMENT, false);
@@ -220,7 +220,7 @@ class SegmentsFuzzTest {
     Patch.of(Inode.class, "layout().getRest().getAllocated()", "0")
         .assertCaughtBy(
             () -> new SegmentsFuzzTest().cutFreesBlocksAndQuotaAtOnceAndItsRestInSteps(2));
-    Patch.of(CutFiles.class, "file == null", "true")
+    Patch.of(TruncatedFiles.class, "file == null", "true")
         .assertCaughtBy(
             () -> new SegmentsFuzzTest().snapshotsRevertsAndClonesKeepEveryPieceAndLeakNone());
   }

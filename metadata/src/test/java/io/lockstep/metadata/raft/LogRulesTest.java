@@ -91,8 +91,8 @@ class LogRulesTest {
   }
 
   private static ListMastersReply answerWhileMending(MasterDirectory directory) throws IOException {
-    MasterMending mending =
-        new MasterMending(directory, MasterDamage.Part.LOG, address -> null, List.of(), 0);
+    MasterDirectoryRepair mending =
+        new MasterDirectoryRepair(directory, MasterDamage.Part.LOG, address -> null, List.of(), 0);
     return mending.self();
   }
 
@@ -302,7 +302,7 @@ class LogRulesTest {
         "MastersHeard|&& allAnswer|&& true",
         "MastersHeard|BY_LOG.compare(other, torn) > 0|false",
         "MastersHeard|!other.hasTornEnd()|false",
-        "MasterMending|setTornEnd(NO_LOG)|setTornEnd(log.end())",
+        "MasterDirectoryRepair|setTornEnd(NO_LOG)|setTornEnd(log.end())",
         "RaftSeals|fitting.contains(seal)|true",
         "LogCheck|applied > last.getIndex()|false",
         "LogCheck|LogRepair.endsWithASector(bytes)|false"

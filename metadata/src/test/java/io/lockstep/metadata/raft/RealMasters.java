@@ -44,7 +44,7 @@ import java.util.stream.Stream;
 final class RealMasters implements AutoCloseable {
   final Map<String, String> stopped = new ConcurrentHashMap<>();
   private final Map<String, MasterRaft> running = new ConcurrentHashMap<>();
-  private final Map<String, MasterMending> waiting = new ConcurrentHashMap<>();
+  private final Map<String, MasterDirectoryRepair> waiting = new ConcurrentHashMap<>();
   private final Path top;
 
   /** What the only storage daemon has heard; null = it is down. */
@@ -137,7 +137,7 @@ final class RealMasters implements AutoCloseable {
   }
 
   /** Expects this master to refuse its log, and lets it wait as its process would. */
-  MasterMending refuses(String name) throws IOException {
+  MasterDirectoryRepair refuses(String name) throws IOException {
     Throwable refusal = catchThrowable(() -> start(name));
     assertThat(refusal).isInstanceOf(MasterDamage.class);
     stop(name);
@@ -145,7 +145,8 @@ final class RealMasters implements AutoCloseable {
     // Nothing else uses the directory, so it needs no lock afterwards.
     try (MasterDirectory directory = MasterDirectory.open(path(name), 7, name)) {
       List<String> others = List.copyOf(directory.others().keySet());
-      waiting.put(name, new MasterMending(directory, MasterDamage.Part.LOG, this::peer, others, 0));
+      waiting.put(
+          name, new MasterDirectoryRepair(directory, MasterDamage.Part.LOG, this::peer, others, 0));
     }
     return waiting.get(name);
   }
@@ -278,7 +279,7 @@ final class RealMasters implements AutoCloseable {
   Peer peer(String address) {
     return (request, payload, timeoutNs, onReply) -> {
       MasterRaft called = running.get(address);
-      MasterMending mending = waiting.get(address);
+      MasterDirectoryRepair mending = waiting.get(address);
       if (request.hasCallBack() && heard != null) {
         onReply.onReply(Reply.newBuilder().setHeardStamp(heard).build(), payload);
       } else if (mending != null) {

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.MemberMode;
-import io.lockstep.metadata.sets.KeeperRules;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerRules;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ClusterStatus;
@@ -27,16 +27,16 @@ class CallBacksTest {
       List.of(MemberMode.RW, MemberMode.RW, MemberMode.RW);
 
   /** A member that has failed stays ERR for longer than a test lasts. */
-  private static final KeeperTimes KEEPER_TIMES =
-      new KeeperTimes(
-          KeeperTimes.DEFAULT.heardNs(),
-          MasterRig.KEEPER_TIMES.gatherNs(),
+  private static final ControllerTimes CONTROLLER_TIMES =
+      new ControllerTimes(
+          ControllerTimes.DEFAULT.heardNs(),
+          MasterRig.CONTROLLER_TIMES.gatherNs(),
           TimeUnit.MINUTES.toNanos(1),
           TimeUnit.MINUTES.toNanos(1),
-          MasterRig.KEEPER_TIMES.resendNs());
+          MasterRig.CONTROLLER_TIMES.resendNs());
 
-  private VirtualMaster master(int daemons, KeeperRules rules) throws Exception {
-    return new VirtualMaster(daemons, MasterRig.TIMES, KEEPER_TIMES, rules);
+  private VirtualMaster master(int daemons, ControllerRules rules) throws Exception {
+    return new VirtualMaster(daemons, MasterRig.TIMES, CONTROLLER_TIMES, rules);
   }
 
   private static DaemonRow row(VirtualMaster master, FakeDaemon daemon) {
@@ -52,7 +52,7 @@ class CallBacksTest {
 
   @Test
   void daemonThatCannotBeCalledDoesNotRegister() throws Exception {
-    VirtualMaster master = master(1, KeeperRules.PRODUCTION);
+    VirtualMaster master = master(1, ControllerRules.PRODUCTION);
     FakeDaemon hidden = new FakeDaemon(9, 100);
     Reply refused = master.call(hidden.registration());
     assertThat(Replies.isOk(refused)).isFalse();
@@ -63,7 +63,7 @@ class CallBacksTest {
 
   @Test
   void daemonThatCannotBeCalledAnyMoreIsNotAlive() throws Exception {
-    VirtualMaster master = master(1, KeeperRules.PRODUCTION);
+    VirtualMaster master = master(1, ControllerRules.PRODUCTION);
     FakeDaemon daemon = master.daemons.get(0);
     master.until("it is alive", () -> row(master, daemon).getAlive());
     daemon.setDeaf(true);
@@ -77,7 +77,7 @@ class CallBacksTest {
 
   @Test
   void daemonThatAnswersLateStaysAlive() throws Exception {
-    VirtualMaster master = master(1, KeeperRules.PRODUCTION);
+    VirtualMaster master = master(1, ControllerRules.PRODUCTION);
     FakeDaemon daemon = master.daemons.get(0);
     master.until("it is alive", () -> row(master, daemon).getAlive());
     daemon.setSlow(TimeUnit.MILLISECONDS.toNanos(1500));
@@ -90,7 +90,7 @@ class CallBacksTest {
 
   @Test
   void copyOfADirectoryIsRefusedWhileTheOriginalRuns() throws Exception {
-    VirtualMaster master = master(1, KeeperRules.PRODUCTION);
+    VirtualMaster master = master(1, ControllerRules.PRODUCTION);
     FakeDaemon original = master.daemons.get(0);
     FakeDaemon copy = new FakeDaemon(original.id, "127.0.0.1:9999", 100);
     copy.incarnation = 2;
@@ -106,7 +106,7 @@ class CallBacksTest {
 
   @Test
   void daemonUnderASecondNameIsNotItsOwnCopy() throws Exception {
-    VirtualMaster master = master(1, KeeperRules.PRODUCTION);
+    VirtualMaster master = master(1, ControllerRules.PRODUCTION);
     FakeDaemon former = master.daemons.get(0);
     former.setAway(true);
     FakeDaemon renamed = new FakeDaemon(former.id, "localhost:9001", 100);
@@ -119,7 +119,7 @@ class CallBacksTest {
 
   @Test
   void clockThatDiffersIsKnown() throws Exception {
-    VirtualMaster master = master(1, KeeperRules.PRODUCTION);
+    VirtualMaster master = master(1, ControllerRules.PRODUCTION);
     Request.Builder heartbeat = master.daemons.get(0).heartbeat().toBuilder();
     Duration ahead = Duration.ofHours(1);
     heartbeat
@@ -163,7 +163,7 @@ class CallBacksTest {
 
   @Test
   void oneMachineWithABadPathDoesNotPutAMemberOutOfStep() throws Exception {
-    VirtualMaster master = master(3, KeeperRules.PRODUCTION);
+    VirtualMaster master = master(3, ControllerRules.PRODUCTION);
     master.createVolume("demo", 3);
     long near = mount(master, "10.0.0.1");
     long far = mount(master, "10.0.0.2");
@@ -179,15 +179,15 @@ class CallBacksTest {
 
   @Test
   void memberThatOnlyOneMachineUsesIsOutOfStepIfThatOneCannotReachIt() throws Exception {
-    VirtualMaster master = master(3, KeeperRules.PRODUCTION);
+    VirtualMaster master = master(3, ControllerRules.PRODUCTION);
     master.createVolume("demo", 3);
     assertThat(modesAfterReport(master, mount(master, "10.0.0.1"))).contains(MemberMode.ERR);
   }
 
   @Test
   void believingEveryMountIsCaught() throws Exception {
-    KeeperRules mutant =
-        new KeeperRules() {
+    ControllerRules mutant =
+        new ControllerRules() {
           @Override
           protected boolean doubtsMount(boolean alone) {
             return false;

@@ -91,11 +91,11 @@ class GreedyClientTest {
     return answers.stream().map(master::result).map(Replies::code).toList();
   }
 
-  private long tenure(PeerIdentity from, long session) {
-    RenewSession.Builder patient = RenewSession.newBuilder().setPatient(true);
-    return ask(from, Request.newBuilder().setSession(session).setRenewSession(patient))
+  private long reclaimRight(PeerIdentity from, long session) {
+    RenewSession.Builder hard = RenewSession.newBuilder().setHard(true);
+    return ask(from, Request.newBuilder().setSession(session).setRenewSession(hard))
         .getRenewSession()
-        .getTenure();
+        .getReclaimRight();
   }
 
   @Test
@@ -135,13 +135,13 @@ class GreedyClientTest {
   }
 
   @Test
-  void mountFindsNoSessionOfAnotherVolumeByItsTenure() {
+  void mountFindsNoSessionOfAnotherVolumeByItsReclaimRight() {
     PeerIdentity pod = client("driver", other);
     long session = open(pod, opening("other", "/pod")).getSession().getSession();
-    long tenure = tenure(pod, session);
-    assertThat(tenure).isPositive();
+    long reclaimRight = reclaimRight(pod, session);
+    assertThat(reclaimRight).isPositive();
 
-    Reply reply = open(greedy, opening("own", "/m").setTenure(tenure));
+    Reply reply = open(greedy, opening("own", "/m").setReclaimRight(reclaimRight));
     assertThat(reply.getSession().getSession()).isGreaterThan(session);
   }
 
@@ -149,7 +149,7 @@ class GreedyClientTest {
   void mutantThatLooksInAllVolumesIsCaught() {
     Patch.of("io.lockstep.metadata.catalogue.SessionOperations", "anyVolume ||", "true ||")
         .assertCaughtBy(
-            () -> new GreedyClientTest().mountFindsNoSessionOfAnotherVolumeByItsTenure());
+            () -> new GreedyClientTest().mountFindsNoSessionOfAnotherVolumeByItsReclaimRight());
   }
 
   @Test

@@ -7,7 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Token;
 import io.lockstep.metadata.server.context.MasterAgents;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
@@ -64,7 +64,7 @@ class LeadershipTest {
             lockd,
             new MasterAgents(agent, agent, (session, task) -> task.run(), () -> {}, () -> {}),
             events -> log = new InstantLog(events),
-            KeeperRules.PRODUCTION,
+            ControllerRules.PRODUCTION,
             (what, failure) -> {
               throw new AssertionError(what, failure);
             });

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Await;
 import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.SystemClock;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerTimes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
@@ -21,13 +21,13 @@ import java.util.concurrent.atomic.AtomicReference;
  */
 final class MasterFixture extends MasterRig implements AutoCloseable {
   private static final long HOUR_NS = TimeUnit.HOURS.toNanos(1);
-  private static final KeeperTimes PATIENT =
-      new KeeperTimes(
+  private static final ControllerTimes PATIENT =
+      new ControllerTimes(
           HOUR_NS,
-          KEEPER_TIMES.gatherNs(),
-          KEEPER_TIMES.returnNs(),
-          KEEPER_TIMES.returnMaxNs(),
-          KEEPER_TIMES.resendNs());
+          CONTROLLER_TIMES.gatherNs(),
+          CONTROLLER_TIMES.returnNs(),
+          CONTROLLER_TIMES.returnMaxNs(),
+          CONTROLLER_TIMES.resendNs());
 
   final AtomicReference<Throwable> failure = new AtomicReference<>();
 

@@ -6,7 +6,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Times;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.wire.LocalResponder;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
@@ -48,8 +48,8 @@ abstract class MasterRig {
   /** For tests that wait for the end of a session. */
   static final Times SHORT_LIVES = times(TimeUnit.SECONDS.toNanos(3));
 
-  static final KeeperTimes KEEPER_TIMES =
-      new KeeperTimes(
+  static final ControllerTimes CONTROLLER_TIMES =
+      new ControllerTimes(
           TimeUnit.MILLISECONDS.toNanos(1500),
           TimeUnit.MILLISECONDS.toNanos(500),
           TimeUnit.MILLISECONDS.toNanos(300),

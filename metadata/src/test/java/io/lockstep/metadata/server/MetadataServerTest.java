@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.metadata.raft.GroupCommit;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloseSession;
@@ -223,7 +223,8 @@ class MetadataServerTest {
   @Test
   void sessionThatIsNotRenewedEndsUnclean() throws Exception {
     VirtualMaster master =
-        new VirtualMaster(3, MasterRig.SHORT_LIVES, MasterRig.KEEPER_TIMES, KeeperRules.PRODUCTION);
+        new VirtualMaster(
+            3, MasterRig.SHORT_LIVES, MasterRig.CONTROLLER_TIMES, ControllerRules.PRODUCTION);
     master.createVolume("demo", 3);
     SessionReply session = master.openSession("demo");
     SessionReply renewed = master.openSession("demo");
@@ -258,7 +259,8 @@ class MetadataServerTest {
   @Test
   void sessionThatLockdWantsToEndIsToldToItUnclean() throws Exception {
     VirtualMaster master =
-        new VirtualMaster(3, MasterRig.SHORT_LIVES, MasterRig.KEEPER_TIMES, KeeperRules.PRODUCTION);
+        new VirtualMaster(
+            3, MasterRig.SHORT_LIVES, MasterRig.CONTROLLER_TIMES, ControllerRules.PRODUCTION);
     master.createVolume("demo", 3);
     long session = master.openSession("demo").getSession();
     master.term.master().endSession(session, "in vain", () -> {});

@@ -60,7 +60,7 @@ class MirrorRolesMutantTest {
 
   @Test
   void roundOnAFullDiskIsCaught() {
-    Patch.of(SERVER + "snapshots.MirrorKeeper", "room.usesNearlyFullDisk(volume)", "false")
+    Patch.of(SERVER + "snapshots.MirrorCoordinator", "room.usesNearlyFullDisk(volume)", "false")
         .assertCaughtBy(() -> new MirrorRolesTest().fullMirrorStopsAndKeepsItsPositionAndHistory());
   }
 

@@ -95,8 +95,8 @@ class MirrorRolesTest extends MirrorRig {
         advance(
             first, advance -> advance.getRoundBuilder().setTarget(target(1)).setPosition(place)));
     Request.Builder renew = Request.newBuilder().setSession(first);
-    renew.getRenewSessionBuilder().setPatient(true);
-    assertThat(ok(call(SERVER, renew)).getRenewSession().getTenure()).isZero();
+    renew.getRenewSessionBuilder().setHard(true);
+    assertThat(ok(call(SERVER, renew)).getRenewSession().getReclaimRight()).isZero();
     close(first);
     expect(SESSION_ENDED, "", commit(first, 1));
     expect(

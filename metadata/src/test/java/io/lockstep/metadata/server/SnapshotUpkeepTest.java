@@ -7,7 +7,7 @@ import io.lockstep.core.ManualAgent;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.server.context.MasterAgents;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerIdentity;
@@ -46,7 +46,7 @@ class SnapshotUpkeepTest {
             new FakeLockd(),
             new MasterAgents(agent, agent, (session, task) -> task.run(), () -> {}, () -> {}),
             events -> log = new InstantLog(events),
-            KeeperRules.PRODUCTION,
+            ControllerRules.PRODUCTION,
             (what, failure) -> {
               throw new AssertionError(what, failure);
             });

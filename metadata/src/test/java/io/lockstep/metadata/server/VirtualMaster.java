@@ -11,8 +11,8 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.GroupCommit;
 import io.lockstep.metadata.server.context.MasterAgents;
 import io.lockstep.metadata.server.context.MasterContext;
-import io.lockstep.metadata.sets.KeeperRules;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerRules;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.wire.message.LogEntry;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -39,12 +39,21 @@ final class VirtualMaster extends MasterRig {
   long jumpNs;
 
   VirtualMaster(int daemonCount) throws IOException {
-    this(daemonCount, TIMES, KEEPER_TIMES, KeeperRules.PRODUCTION);
+    this(daemonCount, TIMES, CONTROLLER_TIMES, ControllerRules.PRODUCTION);
   }
 
-  VirtualMaster(int daemonCount, Times times, KeeperTimes keeperTimes, KeeperRules rules)
+  VirtualMaster(
+      int daemonCount, Times times, ControllerTimes controllerTimes, ControllerRules rules)
       throws IOException {
-    this(daemonCount, times, keeperTimes, rules, List.of(), FIRST_WALL_TIME_NS, state -> {}, false);
+    this(
+        daemonCount,
+        times,
+        controllerTimes,
+        rules,
+        List.of(),
+        FIRST_WALL_TIME_NS,
+        state -> {},
+        false);
   }
 
   /** Also records the events that need no operator. */
@@ -52,8 +61,8 @@ final class VirtualMaster extends MasterRig {
     return new VirtualMaster(
         daemonCount,
         TIMES,
-        KEEPER_TIMES,
-        KeeperRules.PRODUCTION,
+        CONTROLLER_TIMES,
+        ControllerRules.PRODUCTION,
         List.of(),
         FIRST_WALL_TIME_NS,
         state -> {},
@@ -63,8 +72,8 @@ final class VirtualMaster extends MasterRig {
   private VirtualMaster(
       int daemonCount,
       Times times,
-      KeeperTimes keeperTimes,
-      KeeperRules rules,
+      ControllerTimes controllerTimes,
+      ControllerRules rules,
       List<LogEntry> logged,
       long startNs,
       Consumer<KvStore.Batch> restore,
@@ -85,7 +94,7 @@ final class VirtualMaster extends MasterRig {
     server =
         new MetadataServer(
             MetadataServerOptions.single(Path.of("unused"), 1, "test")
-                .withTimes(times, keeperTimes),
+                .withTimes(times, controllerTimes),
             network,
             lockd,
             new MasterAgents(
@@ -133,8 +142,8 @@ final class VirtualMaster extends MasterRig {
     return new VirtualMaster(
         daemons.size(),
         times,
-        KEEPER_TIMES,
-        KeeperRules.PRODUCTION,
+        CONTROLLER_TIMES,
+        ControllerRules.PRODUCTION,
         log.entries,
         agent.wallTimeNs(),
         restore,

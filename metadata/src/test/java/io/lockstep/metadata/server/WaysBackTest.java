@@ -327,7 +327,7 @@ class WaysBackTest {
 
   @Test
   void volumeThatKeepsItsRoomIsCaught() {
-    Patch.of(SETS + "RoomYield", "awaited.put(daemon, lacking);", "")
+    Patch.of(SETS + "DeletedVolumeEviction", "awaited.put(daemon, lacking);", "")
         .assertCaughtBy(() -> new WaysBackTest().oldestVolumeYieldsToAWriteThatWaits());
   }
 
@@ -340,7 +340,7 @@ class WaysBackTest {
   @Test
   void endsThatCannotHelpAreCaught() {
     Patch.of(
-            SETS + "RoomYield",
+            SETS + "DeletedVolumeEviction",
             "chosen.addFirst(older.get(index));",
             "chosen.addAll(older.subList(0, index + 1));")
         .assertCaughtBy(() -> new WaysBackTest().onlyTheVolumesThatAreNeededEnd());

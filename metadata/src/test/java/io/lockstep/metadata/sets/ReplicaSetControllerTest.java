@@ -14,12 +14,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Runs the scripts in {@code scenarios/keeper} and compares every effect with the script. After an
- * intended change, {@code -Dscenarios.write=true} writes the scripts anew; read the difference
+ * Runs the scripts in {@code scenarios/controller} and compares every effect with the script. After
+ * an intended change, {@code -Dscenarios.write=true} writes the scripts anew; read the difference
  * before you commit it.
  */
 class ReplicaSetControllerTest {
-  private static final Path SCENARIOS = Path.of("src/test/resources/scenarios/keeper");
+  private static final Path SCENARIOS = Path.of("src/test/resources/scenarios/controller");
 
   static List<String> scenarios() throws IOException {
     try (Stream<Path> files = Files.list(SCENARIOS)) {
@@ -34,7 +34,7 @@ class ReplicaSetControllerTest {
     String written = Files.readString(file, StandardCharsets.UTF_8);
     String comments =
         String.join("", written.lines().filter(l -> l.startsWith("#")).map(l -> l + "\n").toList());
-    String now = comments + KeeperScript.run(written);
+    String now = comments + ControllerScript.run(written);
     if (Boolean.getBoolean("scenarios.write")) {
       Files.writeString(file, now, StandardCharsets.UTF_8);
     }

@@ -260,7 +260,7 @@ final class InodeContent implements FileContent {
           offset, source, DirectWrite.durability(sync), descriptor.begin(), /* mapped= */ true);
     } finally {
       if (file.pages().lateStores().areRefused()) {
-        session.run(() -> session.tenure().onWorkLost(inode()));
+        session.run(() -> session.reclaimRight().onWorkLost(inode()));
       }
       file.pages().stores().onWriteBackEnded();
     }

@@ -139,7 +139,7 @@ final class ObjectContent implements Piece, Allocation.Content {
     try {
       while (areMembersTooFew()) {
         boolean waits = session.tryAwaitRepeat(ErrorCode.TIMED_OUT, deadlineNs);
-        if (session.isPatient() && !begun.mayGoOn()) {
+        if (session.isHard() && !begun.mayGoOn()) {
           throw new Outcome(ErrorCode.IO_ERROR, "a lock or the lease of the file has ended");
         }
         if (!waits) {

@@ -20,8 +20,8 @@ import io.lockstep.replication.reads.WholeFiles;
 import io.lockstep.replication.session.Awaited;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
+import io.lockstep.replication.session.ReclaimRight;
 import io.lockstep.replication.session.ReplicationOptions;
-import io.lockstep.replication.session.Tenure;
 import io.lockstep.replication.session.Waits;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.NewFile;
@@ -55,8 +55,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The clock of leases (P13): all leases live until {@code sent + holderLife} of the last renewal
  * that was answered. If half of that time passes without another renewal, everything buffered is
- * sent. At the end the leases are lost, the rest is dropped, and descriptors get EIO. A patient
- * mount only suspends them (P33).
+ * sent. At the end the leases are lost, the rest is dropped, and descriptors get EIO. A hard mount
+ * only suspends them (P33).
  *
  * <p>Guarded by its agent, and by its {@link FileTable}.
  */
@@ -444,19 +444,21 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   }
 
   /** Call this before the first change. */
-  public void useTenure(Tenure tenure) {
-    session.useTenure(tenure);
+  public void useReclaimRight(ReclaimRight reclaimRight) {
+    session.useReclaimRight(reclaimRight);
   }
 
   /**
-   * On the agent. The session has ended, and with it all leases, but an heir may follow (P32). Next
-   * comes {@link #onSessionInherited}, or else {@link #onSessionEnded}.
+   * On the agent. The session has ended, and with it all leases, but a reclaiming session may
+   * follow (P32). Next comes {@link #onSessionInherited}, or else {@link #onSessionEnded}.
    */
   public void onSessionExpired() {
     changes.onExpired();
   }
 
-  /** On the agent. An heir is open. It gets no lease before its file locks are decided. */
+  /**
+   * On the agent. A reclaiming session is open. It gets no lease before its file locks are decided.
+   */
   public void onSessionInherited(SessionReply opened, long openedNs) {
     changes.onInherited(opened, openedNs);
   }
@@ -470,7 +472,7 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
   }
 
   /** On the agent. An operator has cleared locks, which ends the suspended work. */
-  public void onTenureEnded() {
+  public void onReclaimRightEnded() {
     changes.onCleared();
   }
 

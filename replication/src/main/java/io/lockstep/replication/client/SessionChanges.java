@@ -81,7 +81,7 @@ final class SessionChanges {
     onOpened(opened, openedNs);
   }
 
-  /** The session has ended, and the work waits for its heir. */
+  /** The session has ended, and the work waits for its reclaiming session. */
   void onExpired() {
     session.onEnded();
     rides.end();

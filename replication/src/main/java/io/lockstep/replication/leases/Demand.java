@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Measures how long other sessions have waited for the lease of a file, or for its size (I10).
  *
- * <p>A patient mount must not keep them waiting for ever: they may reach the members that it
- * cannot. And after 60 s, lockd would end its whole session, with all file locks.
+ * <p>A hard mount must not keep them waiting for ever: they may reach the members that it cannot.
+ * And after 60 s, lockd would end its whole session, with all file locks.
  *
  * <p>Confined to the replication agent, but for {@link #isOverdue}.
  */

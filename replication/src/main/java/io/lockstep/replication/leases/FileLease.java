@@ -50,13 +50,13 @@ public final class FileLease implements LeaseChannel.Holder {
   private final KernelPages pages;
   private final EagerLock lock;
   private final IdleLease idle;
-  private final WriteTurns turns;
+  private final ReadModifyWriteDetector turns;
   private final BusyLease busy;
   private final Demand demand = new Demand();
   private final LeaseOperations ops;
   private final ArrayDeque<Supplier<List<LockEffect>>> events = new ArrayDeque<>(0);
   private final LeaseOutages outages;
-  private final KeptLease suspension;
+  private final SuspendableLease suspension;
 
   private LeaseUser user;
   private boolean segment;
@@ -111,9 +111,9 @@ public final class FileLease implements LeaseChannel.Holder {
             ops,
             demand,
             new Events(),
-            operations -> new KeptLease(session, lockd, file, pages, operations));
+            operations -> new SuspendableLease(session, lockd, file, pages, operations));
     this.suspension = outages.suspension();
-    this.turns = new WriteTurns(session.nowNs());
+    this.turns = new ReadModifyWriteDetector(session.nowNs());
   }
 
   /** Sets what the lease protects. Called once, before the first operation. */
@@ -171,7 +171,7 @@ public final class FileLease implements LeaseChannel.Holder {
   }
 
   /** By any thread. */
-  public KeptLease suspension() {
+  public SuspendableLease suspension() {
     return suspension;
   }
 

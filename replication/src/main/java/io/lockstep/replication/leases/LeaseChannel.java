@@ -147,7 +147,7 @@ public final class LeaseChannel {
    * know the lease, and may grant the file to others.
    */
   private void granted(Holder holder, long lease, Mode mode, int generation, Reply reply) {
-    if (session.hasEnded() && session.isPatient() && holder.isAwaited(lease)) {
+    if (session.hasEnded() && session.isHard() && holder.isAwaited(lease)) {
       acquire(holder, lease, mode);
     } else if (session.hasEnded()) {
       holder.onRefused(lease, ErrorCode.SESSION_ENDED);

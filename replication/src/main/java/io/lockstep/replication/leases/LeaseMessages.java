@@ -13,7 +13,7 @@ import io.lockstep.wire.message.TokenMessage;
 /**
  * Describes the lease of a file under the id that lockd knows. Confined to the replication agent.
  */
-record LeaseMessages(FileId file, EagerLock lock, KeptLease suspension) {
+record LeaseMessages(FileId file, EagerLock lock, SuspendableLease suspension) {
   ReclaimLeases.Item reclaimItem(TokenMessage token, long epoch) {
     return ReclaimLeases.Item.newBuilder()
         .setInode(file.inode())

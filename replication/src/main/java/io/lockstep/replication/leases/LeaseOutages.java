@@ -14,7 +14,7 @@ import java.util.function.Supplier;
  * Decides whether an outage loses the lease of a file or suspends it (I10, P33), and applies that
  * to the eager lock and its operations. Confined to the replication agent.
  */
-final class LeaseOutages implements KeptLease.Operations {
+final class LeaseOutages implements SuspendableLease.Operations {
   /** Executes the effects of the eager lock. */
   interface Owner {
     /** Queues an event behind those under way. */
@@ -30,7 +30,7 @@ final class LeaseOutages implements KeptLease.Operations {
   private final LeaseOperations ops;
   private final Demand demand;
   private final Owner owner;
-  private final KeptLease suspension;
+  private final SuspendableLease suspension;
 
   LeaseOutages(
       MountSession session,
@@ -38,7 +38,7 @@ final class LeaseOutages implements KeptLease.Operations {
       LeaseOperations ops,
       Demand demand,
       Owner owner,
-      Function<KeptLease.Operations, KeptLease> newSuspension) {
+      Function<SuspendableLease.Operations, SuspendableLease> newSuspension) {
     this.session = session;
     this.lock = lock;
     this.ops = ops;
@@ -47,7 +47,7 @@ final class LeaseOutages implements KeptLease.Operations {
     this.suspension = newSuspension.apply(this);
   }
 
-  KeptLease suspension() {
+  SuspendableLease suspension() {
     return suspension;
   }
 
@@ -61,7 +61,7 @@ final class LeaseOutages implements KeptLease.Operations {
     long held = lock.heldLease();
     long waitNs = session.keepsWork() ? Demand.WAIT_SHORT_NS : Demand.WAIT_MAX_NS;
     if (!session.keepsWork() || !suspension.isHolding()) {
-      if (session.isPatient() && lock.held() != null && demand.tryExpire(held, nowNs, waitNs)) {
+      if (session.isHard() && lock.held() != null && demand.tryExpire(held, nowNs, waitNs)) {
         onExpired();
       }
     } else if (demand.hasWaited(held, nowNs, waitNs)

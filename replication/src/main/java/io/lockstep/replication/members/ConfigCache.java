@@ -117,7 +117,7 @@ public final class ConfigCache {
     return session.nowNs();
   }
 
-  boolean isPatient() {
-    return session.isPatient();
+  boolean isHard() {
+    return session.isHard();
   }
 }

@@ -100,7 +100,7 @@ public final class Members {
         peer(route),
         request,
         payload,
-        configs.isPatient() ? PATIENCE_NS : times.operationNs(),
+        configs.isHard() ? PATIENCE_NS : times.operationNs(),
         mayRepeat,
         counting(route.view, route.member, payload.sizeBytes(), onReply));
   }

@@ -153,7 +153,7 @@ public final class ReadRunner {
         start();
       }
       default -> {
-        refused |= code == ErrorCode.DISCONNECTED && session.isPatient();
+        refused |= code == ErrorCode.DISCONNECTED && session.isHard();
         lastFailure = code;
         start();
       }

@@ -134,7 +134,7 @@ final class Relays {
     }
     for (Staging staging : queued) {
       int places = places(staging.set);
-      if (staging.keepers().allMatch(id -> taken.getOrDefault(id, 0) < places)) {
+      if (staging.holders().allMatch(id -> taken.getOrDefault(id, 0) < places)) {
         send(staging);
       }
       // Also if it must wait, so that later ones do not take its places for ever.
@@ -150,7 +150,7 @@ final class Relays {
   }
 
   private static void take(Staging staging, Map<UUID, Integer> taken) {
-    staging.keepers().forEach(daemon -> taken.merge(daemon, 1, Integer::sum));
+    staging.holders().forEach(daemon -> taken.merge(daemon, 1, Integer::sum));
   }
 
   private void send(Staging staging) {

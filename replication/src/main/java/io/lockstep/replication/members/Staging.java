@@ -86,7 +86,7 @@ public final class Staging {
   }
 
   /** The daemons that keep these bytes, or are about to. */
-  Stream<UUID> keepers() {
+  Stream<UUID> holders() {
     return chain.stream().filter(each -> !answered.contains(each.id())).map(Member::daemon);
   }
 

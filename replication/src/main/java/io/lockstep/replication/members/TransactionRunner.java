@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Executes one {@link Transaction}: sends its messages, reports members, fetches configurations,
- * and ends it at its deadline. A patient one has none, and ends with its lease (I10). Confined to
- * the replication agent.
+ * and ends it at its deadline. That of a hard mount has none, and ends with its lease (I10).
+ * Confined to the replication agent.
  */
 public final class TransactionRunner {
   /** Makes the request to a member. Epoch and absent members change with the configuration. */
@@ -134,7 +134,7 @@ public final class TransactionRunner {
     this.payload = work.payload;
     this.onDone = onDone;
     this.roomDeadlineNs = session.operationDeadlineNs();
-    this.deadlineNs = transaction.isPatient() ? session.nowNs() + Waits.ENDLESS_NS : roomDeadlineNs;
+    this.deadlineNs = transaction.isHard() ? session.nowNs() + Waits.ENDLESS_NS : roomDeadlineNs;
     this.transaction = transaction;
     this.lease = message.lease();
     this.retakes = lease == null ? 0 : lease.retakes();
@@ -377,7 +377,7 @@ public final class TransactionRunner {
 
   /**
    * A member that could not sync an object has failed. One that is stopping or has just started
-   * only refuses, and a patient transaction waits for it.
+   * only refuses, and the transaction of a hard mount waits for it.
    */
   private ErrorCode codeOf(Reply reply) {
     if (!Replies.isOk(reply) || reply.getSyncObjects().getFailuresCount() == 0) {
@@ -391,7 +391,7 @@ public final class TransactionRunner {
     if (failures.isEmpty()) {
       return ErrorCode.OK;
     }
-    return transaction.isPatient() && REFUSALS.containsAll(failures)
+    return transaction.isHard() && REFUSALS.containsAll(failures)
         ? failures.getFirst()
         : ErrorCode.IO_ERROR;
   }
@@ -417,12 +417,12 @@ public final class TransactionRunner {
     reply.getSetConfigs().getSetsList().forEach(configs::learn);
     SetConfig newest = configs.view(set).config();
     ErrorCode code = Replies.code(reply);
-    boolean awaitsHeir = code == ErrorCode.SESSION_ENDED && session.keepsWork();
-    run(transaction.onReportAnswered(member, awaitsHeir ? ErrorCode.BUSY : code, newest));
+    boolean awaitsReclaimer = code == ErrorCode.SESSION_ENDED && session.keepsWork();
+    run(transaction.onReportAnswered(member, awaitsReclaimer ? ErrorCode.BUSY : code, newest));
   }
 
   private void pause(int pause) {
-    if (transaction.isPatient() && message.hasLostItsLease()) {
+    if (transaction.isHard() && message.hasLostItsLease()) {
       run(transaction.onLeaseLost());
       return;
     }

@@ -158,7 +158,7 @@ public final class Transactions {
     SetConfig config = members.configs().view(set).config();
     Transaction transaction =
         pinned ? Transaction.pinnedTo(config) : Transaction.from(message.epochMin(), config);
-    if (session.isPatient() && !pinned) {
+    if (session.isHard() && !pinned) {
       transaction.awaitMembers();
     }
     if (message.asksHealingLast()) {

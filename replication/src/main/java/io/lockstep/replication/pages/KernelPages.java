@@ -26,7 +26,7 @@ public final class KernelPages {
   private final CoherenceRules rules;
   private final long inode;
   private final CacheDropper caches;
-  private final KeptPages kept;
+  private final PageRetention kept;
   private final EarlierStores stores;
   private final LateStores lateStores;
   private final Waiters waiters = new Waiters();
@@ -60,7 +60,7 @@ public final class KernelPages {
     this.rules = rules;
     this.inode = inode;
     this.caches = caches;
-    this.kept = new KeptPages(rules);
+    this.kept = new PageRetention(rules);
     this.gate = new ReadGate(session, waiters);
     this.stores = new EarlierStores(session, inode, caches);
     this.lateStores = new LateStores(session, new Mappings());
@@ -101,7 +101,7 @@ public final class KernelPages {
   }
 
   /** By any thread. */
-  public KeptPages kept() {
+  public PageRetention kept() {
     return kept;
   }
 

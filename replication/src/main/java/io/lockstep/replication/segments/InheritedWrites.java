@@ -67,7 +67,7 @@ final class InheritedWrites {
             // The file was closed, and has been deleted since.
             stamp = 0;
             then.accept(ErrorCode.OK);
-          } else if (session.isPatient() && Replies.code(reply) == ErrorCode.TIMED_OUT) {
+          } else if (session.isHard() && Replies.code(reply) == ErrorCode.TIMED_OUT) {
             session.schedule(session.times().renewalNs(), () -> syncFrom(offset, then));
           } else {
             then.accept(Replies.code(reply));

@@ -15,7 +15,7 @@ import io.lockstep.wire.message.PieceLabel;
 import io.lockstep.wire.message.Segment;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.posix.Layouts;
-import io.lockstep.wire.posix.SegmentCuts;
+import io.lockstep.wire.posix.SegmentTruncations;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,7 +45,7 @@ final class Reshape {
   private static final int DROPS_PER_STEP = 8;
 
   /** Further places in a file's list of cuts are kept for truncations that one step cannot drop. */
-  private static final int SMALL_CUTS_MAX = SegmentCuts.SMALL_MAX;
+  private static final int SMALL_CUTS_MAX = SegmentTruncations.SMALL_MAX;
 
   private static final SetAttributes NOTHING = SetAttributes.getDefaultInstance();
 
@@ -162,9 +162,11 @@ final class Reshape {
     if (layout.get().hasRest()) {
       return true;
     }
-    long earlier = SegmentCuts.countBefore(layout.get(), SegmentCuts.offset(layout.get(), floor));
+    long earlier =
+        SegmentTruncations.countBefore(
+            layout.get(), SegmentTruncations.offset(layout.get(), floor));
     return layout.hasFourthLevel()
-        && earlier < SegmentCuts.MAX
+        && earlier < SegmentTruncations.MAX
         && (earlier < SMALL_CUTS_MAX || exceedsOneStep(floor));
   }
 

@@ -55,7 +55,7 @@ public final class MountSession {
 
   private volatile Clock clusterClock;
   private volatile LongPredicate replacedCtimes = _ -> false;
-  private volatile Tenure tenure = Tenure.NONE;
+  private volatile ReclaimRight reclaimRight = ReclaimRight.NONE;
   private volatile int leaseBudget;
   private volatile GrowthTerms growth = GrowthTerms.getDefaultInstance();
   private final AtomicInteger generation = new AtomicInteger();
@@ -129,24 +129,24 @@ public final class MountSession {
     return nowNs() + operationLeftNs();
   }
 
-  /** See {@link Waits#isPatient}. */
-  public boolean isPatient() {
-    return waits.isPatient();
+  /** See {@link Waits#isHard}. */
+  public boolean isHard() {
+    return waits.isHard();
   }
 
   /** How long the agent goes on with work whose failure would lose a change. */
   public long patienceNs() {
-    return isPatient() ? Waits.ENDLESS_NS : times.operationNs();
+    return isHard() ? Waits.ENDLESS_NS : times.operationNs();
   }
 
   /** The error of a call whose change stays in doubt, so that its lease ends unclean. */
   public ErrorCode doubt() {
-    return isPatient() ? ErrorCode.IO_ERROR : ErrorCode.TIMED_OUT;
+    return isHard() ? ErrorCode.IO_ERROR : ErrorCode.TIMED_OUT;
   }
 
   /** Pauses the calling thread. Returns whether it is to repeat a question that has ended so. */
   public boolean tryAwaitRepeat(ErrorCode code, long deadlineNs) {
-    return isPatient()
+    return isHard()
         && code == ErrorCode.TIMED_OUT
         && deadlineNs - nowNs() > REPEAT_NS
         && waits.tryPause(REPEAT_NS);
@@ -222,18 +222,18 @@ public final class MountSession {
 
   // ---- the life of leases
 
-  public Tenure tenure() {
-    return tenure;
+  public ReclaimRight reclaimRight() {
+    return reclaimRight;
   }
 
-  /** See {@link Tenure#keepsWork}. */
+  /** See {@link ReclaimRight#keepsWork}. */
   public boolean keepsWork() {
-    return tenure.keepsWork();
+    return reclaimRight.keepsWork();
   }
 
   /** Call this before the first change. */
-  public void useTenure(Tenure ofMount) {
-    tenure = ofMount;
+  public void useReclaimRight(ReclaimRight ofMount) {
+    reclaimRight = ofMount;
   }
 
   /** Whether the leases that this mount holds are still valid. */

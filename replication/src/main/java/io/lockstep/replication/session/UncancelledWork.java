@@ -29,7 +29,7 @@ public final class UncancelledWork {
     try {
       return session.await(done.copy());
     } finally {
-      if (!done.isDone() && session.isPatient()) {
+      if (!done.isDone() && session.isHard()) {
         left = done;
       }
     }

@@ -31,7 +31,7 @@ public interface Waits {
   default void onProgress() {}
 
   /** Whether the calls of programs wait for the cluster without a deadline (I10). */
-  default boolean isPatient() {
+  default boolean isHard() {
     return false;
   }
 

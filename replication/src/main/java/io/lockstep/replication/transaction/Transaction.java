@@ -71,7 +71,7 @@ public final class Transaction {
   private int reported;
   private long epochMin;
   private boolean healingLast;
-  private boolean patient;
+  private boolean hard;
   private List<TransactionEffect> effects = new ArrayList<>();
 
   /**
@@ -115,7 +115,7 @@ public final class Transaction {
 
   /** Pauses while too few members are in step or in reach, instead of failing (I10). */
   public void awaitMembers() {
-    patient = true;
+    hard = true;
   }
 
   public List<TransactionEffect> begin() {
@@ -199,7 +199,7 @@ public final class Transaction {
       waitLonger();
       return take();
     }
-    if (stays && patient && codes.get(member) == ErrorCode.DISCONNECTED) {
+    if (stays && hard && codes.get(member) == ErrorCode.DISCONNECTED) {
       answers.put(member, Answer.REFUSED);
       pauseAndFetch();
       return take();
@@ -217,7 +217,7 @@ public final class Transaction {
       case TIMED_OUT, DISCONNECTED, NOT_LEADER, BUSY, CLOSING -> pause();
       case SESSION_ENDED -> done(code, true);
       // The member is in reach, and its disk has failed. Waiting does not help.
-      case NOT_ENOUGH_REPLICAS -> done(patient ? ErrorCode.IO_ERROR : code, false);
+      case NOT_ENOUGH_REPLICAS -> done(hard ? ErrorCode.IO_ERROR : code, false);
       default -> done(code, false);
     }
     return take();
@@ -269,8 +269,8 @@ public final class Transaction {
     return take();
   }
 
-  public boolean isPatient() {
-    return patient;
+  public boolean isHard() {
+    return hard;
   }
 
   public boolean isDone() {
@@ -290,7 +290,7 @@ public final class Transaction {
     answers.clear();
     codes.clear();
     round++;
-    if (!config.open() || config.epoch() < epochMin || (patient && !config.isWritable())) {
+    if (!config.open() || config.epoch() < epochMin || (hard && !config.isWritable())) {
       pauseAndFetch();
     } else if (!config.isWritable()) {
       done(ErrorCode.NOT_ENOUGH_REPLICAS, false);
@@ -388,7 +388,7 @@ public final class Transaction {
     } else {
       done(
           codes.values().stream()
-              .filter(code -> !patient || code != ErrorCode.DISCONNECTED)
+              .filter(code -> !hard || code != ErrorCode.DISCONNECTED)
               .findFirst()
               .orElseThrow(),
           false);

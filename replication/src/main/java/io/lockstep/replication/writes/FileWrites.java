@@ -9,9 +9,9 @@ import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.Mode;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.FileLease;
-import io.lockstep.replication.leases.KeptWork;
 import io.lockstep.replication.leases.LeaseUser;
 import io.lockstep.replication.leases.LockOp;
+import io.lockstep.replication.leases.SuspendableWork;
 import io.lockstep.replication.losses.LossRecord;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.pages.KernelPages;
@@ -673,7 +673,7 @@ public final class FileWrites implements LeaseUser {
   }
 
   /** The buffer and the transactions in an outage. */
-  private final class Kept implements KeptWork {
+  private final class Kept implements SuspendableWork {
     @Override
     public boolean exists() {
       return unleased != null || hasUnsent() || timeSyncs > 0;

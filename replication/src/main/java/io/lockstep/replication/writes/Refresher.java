@@ -4,7 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.buffer.WriteBuffer;
-import io.lockstep.replication.leases.KeptLease;
+import io.lockstep.replication.leases.SuspendableLease;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Convert;
@@ -156,7 +156,7 @@ final class Refresher {
    *     new token (P33)
    */
   void set(WriteCycles file, SetAttributes change, Consumer<Reply> then, Runnable again) {
-    KeptLease lease = file.suspension();
+    SuspendableLease lease = file.suspension();
     Token token = Convert.token(change.getToken());
     Runnable later = () -> set(file, change, then, again);
     if (!maySend(file)) {

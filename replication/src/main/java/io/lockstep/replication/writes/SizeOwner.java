@@ -3,7 +3,7 @@ package io.lockstep.replication.writes;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.replication.buffer.WriteBuffer;
-import io.lockstep.replication.leases.KeptLease;
+import io.lockstep.replication.leases.SuspendableLease;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.SetAttributes;
@@ -33,14 +33,14 @@ public final class SizeOwner {
 
   private final SharedWrites shared;
   private final WriteBuffer buffer;
-  private final KeptLease lease;
+  private final SuspendableLease lease;
   private volatile Owner owner = Owner.MASTER;
   private volatile Token token = Token.NONE;
 
   /** Incomplete while the owner is {@link Owner#NOBODY}. */
   private volatile CompletableFuture<Void> released = CompletableFuture.completedFuture(null);
 
-  SizeOwner(SharedWrites shared, WriteBuffer buffer, KeptLease lease) {
+  SizeOwner(SharedWrites shared, WriteBuffer buffer, SuspendableLease lease) {
     this.lease = lease;
     this.shared = shared;
     this.buffer = buffer;

@@ -197,7 +197,7 @@ public final class WriteBack {
     if (storesLost) {
       storesLost = false;
       losses.add(ErrorCode.IO_ERROR);
-      session.tenure().onWorkLost(buffer.inode());
+      session.reclaimRight().onWorkLost(buffer.inode());
       lease.abandon();
     }
     pages.lateStores().onPlaced();

@@ -7,7 +7,7 @@ import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
 import io.lockstep.replication.leases.FileLease;
-import io.lockstep.replication.leases.KeptLease;
+import io.lockstep.replication.leases.SuspendableLease;
 import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.members.Pausable;
 import io.lockstep.replication.members.Staging;
@@ -83,7 +83,7 @@ final class WriteCycles {
     return buffer;
   }
 
-  KeptLease suspension() {
+  SuspendableLease suspension() {
     return lease.suspension();
   }
 

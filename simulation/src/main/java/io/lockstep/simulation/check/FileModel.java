@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  *       all.
  *   <li>An fsync decides all earlier changes. The next read shows how, and that state stays.
  *   <li>A snapshot has each change that had returned before its cut, unless that was lost by then.
- *   <li>The unsent changes of a patient mount whose lease has ended may arrive after a snapshot,
- *       and after another mount's fsync, but not after its change.
+ *   <li>The unsent changes of a hard mount whose lease has ended may arrive after a snapshot, and
+ *       after another mount's fsync, but not after its change.
  * </ul>
  *
  * <p>Confined to its owner.

@@ -212,7 +212,7 @@ public final class History {
     }
   }
 
-  /** A patient client has lost its leases on these files, so its unsent changes may arrive late. */
+  /** A hard mount has lost its leases on these files, so its unsent changes may arrive late. */
   public void lapsed(String who, Predicate<String> files, long nowNs) {
     models.stream()
         .filter(model -> model.hasUnconfirmed() && files.test(model.name()))

@@ -4,7 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The changes that a patient mount may not have sent when its lease ended (P33). Other clients may
+ * The changes that a hard mount may not have sent when its lease ended (P33). Other clients may
  * miss them until that mount's next flush. They keep their place in the order of changes, so none
  * may arrive over a later one. Confined to the owner of its {@link History}.
  */

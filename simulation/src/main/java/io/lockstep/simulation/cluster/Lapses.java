@@ -17,7 +17,7 @@ import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
 
 /**
- * Notes when a patient mount loses a lease under which it may have unsent work: the log ends its
+ * Notes when a hard mount loses a lease under which it may have unsent work: the log ends its
  * session, or it releases the lease unclean. Only such work may arrive late (P33). Confined to the
  * thread of the simulation.
  */

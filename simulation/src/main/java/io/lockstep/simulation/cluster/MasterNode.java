@@ -9,7 +9,7 @@ import io.lockstep.metadata.server.LeaderGate;
 import io.lockstep.metadata.server.MetadataServer;
 import io.lockstep.metadata.server.MetadataServerOptions;
 import io.lockstep.metadata.server.context.MasterAgents;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.PeerDirectory;
@@ -154,7 +154,7 @@ public final class MasterNode {
             "simulated",
             RaftOptions.SINGLE,
             variants.timing.servers(),
-            KeeperTimes.DEFAULT.withStampNs(variants.timing.stampNs()),
+            ControllerTimes.DEFAULT.withStampNs(variants.timing.stampNs()),
             1,
             1,
             variants.firstLevel);
@@ -171,7 +171,7 @@ public final class MasterNode {
                 running.askAtStart(peers);
                 return variants.log.apply(running);
               },
-              variants.keeperRules,
+              variants.controllerRules,
               this::onFailure);
       LeaderGate gate = metadata.serving(lockd, RequestRouter.builder());
       network.listen(host, Role.MASTER, address, variants.handlers.wrap(host.name(), gate));

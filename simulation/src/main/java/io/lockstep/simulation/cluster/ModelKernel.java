@@ -158,7 +158,7 @@ public final class ModelKernel {
         inode,
         node -> {
           Attributes shown = vfs.attributes(inode);
-          return new Answer(node, shown, 0, vfs.loans().lend(shown) / 1e9);
+          return new Answer(node, shown, 0, vfs.cacheTimeouts().lend(shown) / 1e9);
         },
         answerDelay);
   }

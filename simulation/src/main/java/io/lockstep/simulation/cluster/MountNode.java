@@ -96,7 +96,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
   }
 
   private void afterEvent() {
-    if (variants.patient && isMounted() && !isLeaseValid()) {
+    if (variants.hard && isMounted() && !isLeaseValid()) {
       lapses.lookAt(session());
     }
   }
@@ -296,9 +296,9 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     master =
         new MasterSession(
             masters.addresses(),
-            new SimLanes(variants.patient ? lapses.watching(peers) : peers),
+            new SimLanes(variants.hard ? lapses.watching(peers) : peers),
             host.newAgent("mount"),
-            variants.patient ? threads.patient() : threads,
+            variants.hard ? threads.hard() : threads,
             random);
     fibers.start(host, "mounting", () -> mount(volume, root));
   }
@@ -329,7 +329,7 @@ public final class MountNode implements Peer, MasterPort, Variants.WatchedMount 
     if (keeper != null) {
       keeper.onProcessStarted();
       open = keeper.naming(open);
-      shortcuts().awaitLoans(fibers::sleep);
+      shortcuts().awaitCacheTimeouts(fibers::sleep);
     }
     while (vfs == null) {
       try {

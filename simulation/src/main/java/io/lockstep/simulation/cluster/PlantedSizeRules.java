@@ -4,7 +4,7 @@ import io.lockstep.core.SizeRules;
 import io.lockstep.lockd.lease.LeaseLimits;
 import io.lockstep.lockd.lease.LeaseRules;
 import io.lockstep.lockd.server.LockdServer;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.simulation.disk.SimMarkRules;
 
@@ -39,7 +39,7 @@ public final class PlantedSizeRules {
               }
             })
         .with(
-            new KeeperRules() {
+            new ControllerRules() {
               @Override
               public SizeRules sizes() {
                 return rules;

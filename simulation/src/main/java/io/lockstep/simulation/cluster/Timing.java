@@ -1,7 +1,7 @@
 package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.Times;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.replication.session.ReplicationOptions;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
@@ -16,12 +16,12 @@ public record Timing(Times servers, ReplicationOptions mounts, long stampNs) {
   public static final Timing USUAL = new Timing(Times.DEFAULT, ReplicationOptions.DEFAULT);
 
   public Timing(Times servers, ReplicationOptions mounts) {
-    this(servers, mounts, KeeperTimes.DEFAULT.stampNs());
+    this(servers, mounts, ControllerTimes.DEFAULT.stampNs());
   }
 
   /** With stamps as often as in production. */
   public Timing withStamps() {
-    return new Timing(servers, mounts, KeeperTimes.DEFAULT.stampNs());
+    return new Timing(servers, mounts, ControllerTimes.DEFAULT.stampNs());
   }
 
   /** The life of a session stays: all processes must agree on it (P13). */

@@ -11,7 +11,7 @@ import io.lockstep.fs.locks.LockDelegationRules;
 import io.lockstep.fs.vfs.Names;
 import io.lockstep.lockd.server.LockdServer;
 import io.lockstep.metadata.raft.ReplicatedLog;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.replication.eagerlock.EagerLock;
 import io.lockstep.replication.leases.EagerLockHooks;
@@ -24,7 +24,7 @@ import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.rows.InlineLimits;
 import io.lockstep.storage.rows.LayerRules;
 import io.lockstep.storage.rows.RowStore;
-import io.lockstep.storage.server.disk.Upkeep;
+import io.lockstep.storage.server.disk.DiskMaintenance;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.message.Push;
@@ -47,18 +47,18 @@ import org.jspecify.annotations.Nullable;
 public final class Variants {
   MarkRules markRules = new SimMarkRules();
   HealRules healRules = HealRules.DEFAULT;
-  KeeperRules keeperRules = KeeperRules.PRODUCTION;
+  ControllerRules controllerRules = ControllerRules.PRODUCTION;
   LockdMaker lockd = LockdServer::new;
   Supplier<SessionConnectionTable> lines = SessionConnectionTable::new;
   int firstLevel = FeatureLevel.HIGHEST;
   Times mountTimes = Times.DEFAULT;
   Timing timing = Timing.USUAL;
-  boolean patient = true;
+  boolean hard = true;
   int copiedBlocks;
   private boolean compactsEagerly;
   IntFunction<LayerRules> layers =
       blocks -> new SimLayerRules(blocks, InlineLimits.PRODUCTION, compactsEagerly);
-  Upkeep upkeep = Upkeep.NONE;
+  DiskMaintenance upkeep = DiskMaintenance.NONE;
   LockDelegationRules locks = LockDelegationRules.PRODUCTION;
   NamesMaker names = Names::new;
   private boolean tinySets;
@@ -172,7 +172,7 @@ public final class Variants {
     return withRelayFrom(Integer.MAX_VALUE);
   }
 
-  public Variants withUpkeep(Upkeep scrubs) {
+  public Variants withUpkeep(DiskMaintenance scrubs) {
     upkeep = scrubs;
     return this;
   }
@@ -209,17 +209,17 @@ public final class Variants {
     return this;
   }
 
-  public Variants with(KeeperRules rules) {
-    keeperRules = rules;
+  public Variants with(ControllerRules rules) {
+    controllerRules = rules;
     return this;
   }
 
   /** A replica set is full with a few objects, so the volume gains sets all the time (P22). */
   public Variants withTinySets() {
     tinySets = true;
-    SizeRules sizes = keeperRules.sizes();
+    SizeRules sizes = controllerRules.sizes();
     return with(
-        new KeeperRules() {
+        new ControllerRules() {
           @Override
           public SizeRules sizes() {
             return sizes;
@@ -296,14 +296,14 @@ public final class Variants {
   }
 
   /** Calls wait for the cluster without a deadline, if their fiber is enlisted with a program. */
-  public Variants withPatientMounts() {
-    patient = true;
+  public Variants withHardMounts() {
+    hard = true;
     return this;
   }
 
   /** Calls fail at a deadline, as with the mount option {@code timeout}. */
   public Variants withCallTimeouts() {
-    patient = false;
+    hard = false;
     return this;
   }
 

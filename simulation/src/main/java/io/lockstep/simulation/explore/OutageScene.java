@@ -39,7 +39,7 @@ final class OutageScene {
   enum Event {
     RENEW(Kind.OTHER, "A renews"),
     REPORT(Kind.REQUEST, "A reports to lockd"),
-    INHERIT(Kind.REQUEST, "A opens an heir"),
+    INHERIT(Kind.REQUEST, "A opens a reclaiming session"),
     CLAIM(Kind.REQUEST, "A claims its lock"),
     SEND_NAME(Kind.REQUEST, "A sends its removal"),
     DROP_PAGES(Kind.OTHER, "the kernel of A drops its pages"),
@@ -95,7 +95,7 @@ final class OutageScene {
   private enum Fact {
     // What A knows.
     KNOWS_TERM,
-    // The log. A session that is not open has left an estate.
+    // The log. A session that is not open has left a courtesy state.
     OPEN,
     DELEGATED,
     ANSWER_STORED,
@@ -133,7 +133,7 @@ final class OutageScene {
   private Fate bytes = Fate.KEPT;
   private Fate name = Fate.KEPT;
   private int ownSession;
-  private int ownTenure;
+  private int ownReclaimRight;
 
   /** The end from which on B could take the lock, or miss the removal. */
   private int lockEnd;
@@ -142,7 +142,7 @@ final class OutageScene {
   private int bytesEnd;
 
   private int session;
-  private int tenure;
+  private int reclaimRight;
   private int token;
   private int writerToken;
 
@@ -197,12 +197,12 @@ final class OutageScene {
     next.bytes = bytes;
     next.name = name;
     next.ownSession = ownSession;
-    next.ownTenure = ownTenure;
+    next.ownReclaimRight = ownReclaimRight;
 
     next.lockEnd = lockEnd;
     next.bytesEnd = bytesEnd;
     next.session = session;
-    next.tenure = tenure;
+    next.reclaimRight = reclaimRight;
     next.token = token;
     next.writerToken = writerToken;
     next.quietEnds = quietEnds;
@@ -277,16 +277,16 @@ final class OutageScene {
       case NEW_LEADER -> changeLeader();
       case NO_REPORT -> {
         if (variant != TIMED_GRACE) {
-          // A dismissal: no heir can name this tenure.
+          // A dismissal: no reclaiming session can name this reclaim right.
           expire();
-          tenure++;
+          reclaimRight++;
         }
         pause();
         clear(Fact.IN_GRACE);
         set(Fact.MAY_LOSE_ALL);
       }
       case CLEAR -> {
-        tenure++;
+        reclaimRight++;
         clear(Fact.LOCKED_BY_A);
         set(Fact.MAY_LOSE_ALL, Fact.CLEARED_UNNOTICED);
       }
@@ -348,10 +348,10 @@ final class OutageScene {
       lease.onExpired(true);
       return;
     }
-    if (ownTenure != tenure && variant != ADOPTS_TENURE) {
+    if (ownReclaimRight != reclaimRight && variant != ADOPTS_TENURE) {
       loseAll();
     }
-    ownTenure = tenure;
+    ownReclaimRight = reclaimRight;
     set(Fact.KNOWS_TERM);
   }
 
@@ -373,7 +373,7 @@ final class OutageScene {
 
   private void inherit(boolean answered) {
     boolean inherits =
-        (ownTenure == tenure || variant == ANY_TENURE_INHERITS)
+        (ownReclaimRight == reclaimRight || variant == ANY_TENURE_INHERITS)
             && (ownSession == session || variant != INHERITS_ONCE);
     session += is(Fact.OPEN) ? 0 : 1;
     set(Fact.OPEN);
@@ -381,7 +381,7 @@ final class OutageScene {
       phase = Phase.CLAIMING;
       lockEnd = variant == NAMES_LATEST ? ownSession : lockEnd;
       ownSession = session;
-      ownTenure = tenure;
+      ownReclaimRight = reclaimRight;
       if (!inherits) {
         loseAll();
       }
@@ -530,8 +530,8 @@ final class OutageScene {
       bits |= 1 << fact.ordinal();
     }
     int[] own = {phase.ordinal(), lock.ordinal(), bytes.ordinal(), name.ordinal(), bits};
-    int[] known = {ownSession, ownTenure, lockEnd, bytesEnd};
-    int[] master = {session, tenure, token, writerToken, quietEnds};
+    int[] known = {ownSession, ownReclaimRight, lockEnd, bytesEnd};
+    int[] master = {session, reclaimRight, token, writerToken, quietEnds};
     return Arrays.toString(own) + Arrays.toString(known) + Arrays.toString(master) + lease.key();
   }
 

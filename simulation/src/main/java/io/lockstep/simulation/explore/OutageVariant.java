@@ -8,15 +8,18 @@ enum OutageVariant {
   LOCKSTEP,
   /** A grace period ends by a timer, and the session that has not reported stays open. */
   TIMED_GRACE,
-  /** A mount goes on with all that it holds when a renewal tells a new tenure. */
+  /** A mount goes on with all that it holds when a renewal tells a new reclaim right. */
   ADOPTS_TENURE,
-  /** lockd takes a report though the mount has its tenure from a former leader. */
+  /** lockd takes a report though the mount has its reclaim right from a former leader. */
   OLD_REPORT,
-  /** An heir inherits though it names an ended tenure. */
+  /** A reclaiming session inherits though it names an ended reclaim right. */
   ANY_TENURE_INHERITS,
-  /** An estate is gone once an heir has it, even if the mount never heard of that heir. */
+  /**
+   * A courtesy state is gone once a reclaiming session has it, even if the mount never heard of
+   * that reclaiming session.
+   */
   INHERITS_ONCE,
-  /** An estate lacks the answers of its session. */
+  /** A courtesy state lacks the answers of its session. */
   NO_ANSWERS,
   /** lockd takes no note of a lock that ends. */
   NO_NOTES,
@@ -26,7 +29,7 @@ enum OutageVariant {
   UNSEEN_END,
   /** A claim names the latest session, though that one never got a verdict. */
   NAMES_LATEST,
-  /** An heir repeats its changes before the verdict. */
+  /** A reclaiming session repeats its changes before the verdict. */
   EARLY_CHANGES,
   /** A refused claim costs only the lock. */
   KEEPS_GUARDED_WORK,
@@ -34,13 +37,13 @@ enum OutageVariant {
   UNCHECKED_NAMES,
   /** Kept bytes are sent without a check of the locks released since. */
   UNCHECKED_BYTES,
-  /** An estate keeps its delegation when another mount changes the directory. */
+  /** A courtesy state keeps its delegation when another mount changes the directory. */
   KEEPS_DELEGATION,
   /** A late removal takes a file that another mount has written. */
   REMOVES_WRITTEN,
   /** A late removal takes a file that another mount has listed. */
   REMOVES_SEEN,
-  /** Another mount's query ends the delegation of an estate. */
+  /** Another mount's query ends the delegation of a courtesy state. */
   QUERY_CONFLICTS,
   /** Kept bytes are sent whatever the writer token is. */
   NO_WRITER_TOKEN,

@@ -52,7 +52,7 @@ record SizeBounds(int changes, int faults, List<Fault> kinds, boolean patient) {
         + ", "
         + count(faults, "fault")
         + only
-        + (patient ? ", patient mounts" : "");
+        + (patient ? ", hard mounts" : "");
   }
 
   private static String count(int count, String name) {

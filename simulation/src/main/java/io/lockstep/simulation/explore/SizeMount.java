@@ -223,7 +223,7 @@ final class SizeMount implements SizeReports.Writer {
   }
 
   private void suspendOrFail() {
-    if (!scene.isPatient() || (change == null && !reports.isTruncating())) {
+    if (!scene.isHard() || (change == null && !reports.isTruncating())) {
       fail();
       return;
     }

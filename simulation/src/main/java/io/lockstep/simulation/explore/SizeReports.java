@@ -214,7 +214,7 @@ final class SizeReports {
     scene.tell("size %s with token %s reaches the master", report.size, report.token);
     underWay.remove(report);
     boolean taken = master.onSize(report.token, report.token, report.size);
-    if (!taken && report.kind == Kind.TRUNCATION && scene.isPatient()) {
+    if (!taken && report.kind == Kind.TRUNCATION && scene.isHard()) {
       truncationDue = !sizeLeftToMembers;
     } else if (report.kind == Kind.CURRENT || report.kind == Kind.TRUNCATION) {
       untold = false;

@@ -24,7 +24,7 @@ final class SizeScene {
   final List<World.Violation> violations = new ArrayList<>(0);
   SizePromise promise;
 
-  /** The newest token under which a patient mount has begun or repeated a change. */
+  /** The newest token under which a hard mount has begun or repeated a change. */
   Token lastWriter = Token.NONE;
 
   private final SizeBounds bounds;
@@ -66,7 +66,7 @@ final class SizeScene {
     return members.stream().anyMatch(member -> member.incoming().stream().anyMatch(change));
   }
 
-  boolean isPatient() {
+  boolean isHard() {
     return bounds.patient();
   }
 

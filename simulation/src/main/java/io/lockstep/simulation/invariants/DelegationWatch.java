@@ -17,14 +17,14 @@ import java.util.stream.Stream;
 
 /**
  * Watches the master's answers to changes that mounts have answered before. It must refuse none
- * (P18), except the late ones of an heir whose directory or file another mount has taken (P32).
- * Confined to the thread of the simulation.
+ * (P18), except the late ones of a reclaiming session whose directory or file another mount has
+ * taken (P32). Confined to the thread of the simulation.
  */
 public final class DelegationWatch implements Part {
   private final Findings findings;
   private int changes;
 
-  /** The heirs that have not sent all their late changes. */
+  /** The reclaiming sessions that have not sent all their late changes. */
   private final Set<Long> late = new HashSet<>();
 
   /** The grants that have reserved inode numbers for a mount. */

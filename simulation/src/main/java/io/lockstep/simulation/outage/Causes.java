@@ -71,7 +71,7 @@ final class Causes {
       if (lockdTerm != term && hasLostSession()) {
         add(Scope.LOCKS, nowNs());
         if (cluster.masters().nodes().size() > 1) {
-          // It takes the age of the estate from its wall clock, which may be minutes ahead.
+          // It takes the age of the courtesy state from its wall clock, which may be minutes ahead.
           add(Scope.DELETED_FILES, nowNs());
         }
       }

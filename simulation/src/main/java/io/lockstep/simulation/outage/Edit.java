@@ -69,7 +69,7 @@ record Edit(Kind kind, int offset, int length, byte value, boolean sync) {
     return kind == Kind.WRITE || kind == Kind.APPEND;
   }
 
-  void make(PatientProgram program, long handle) throws Outcome {
+  void make(HardMountProgram program, long handle) throws Outcome {
     long inode = program.files.inode(handle);
     program.run(
         this + " of inode " + inode,
@@ -88,7 +88,7 @@ record Edit(Kind kind, int offset, int length, byte value, boolean sync) {
           } else if (kind == Kind.TRUNCATE) {
             program.onTruncating();
             program.vfs.setAttributes(
-                PatientProgram.ROOT,
+                HardMountProgram.ROOT,
                 inode,
                 handle,
                 new AttributeChange().size((long) offset + length));

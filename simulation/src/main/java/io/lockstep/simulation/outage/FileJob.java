@@ -69,7 +69,7 @@ final class FileJob implements Job {
   }
 
   @Override
-  public void prepare(PatientProgram program, long directory) throws Outcome {
+  public void prepare(HardMountProgram program, long directory) throws Outcome {
     causes = program.causes;
     handle =
         program.create(directory, name, new OpenMode(true, true, true, false, direct)).handle();
@@ -86,14 +86,14 @@ final class FileJob implements Job {
             0,
             program.chance.nextInt(4) > 0);
     if (style == Style.DELETED) {
-      program.vfs.unlink(PatientProgram.ROOT, directory, PatientProgram.bytes(name));
+      program.vfs.unlink(HardMountProgram.ROOT, directory, HardMountProgram.bytes(name));
     }
     program.note("is inode " + inode + ", " + style + (direct ? ", direct" : ""));
     sync(program);
   }
 
   @Override
-  public void work(PatientProgram program) throws Outcome {
+  public void work(HardMountProgram program) throws Outcome {
     ProgramLock lock = new ProgramLock(program, shape, lockHandle, locks);
     try {
       int pairs = hasLock() && program.chance.nextBoolean() ? DELEGATION_PAIRS : 0;
@@ -133,7 +133,7 @@ final class FileJob implements Job {
   }
 
   /** A lost lock fails each read. Any other cause fails only the one that is under way. */
-  private void checkLockStays(PatientProgram program, ProgramLock lock) {
+  private void checkLockStays(HardMountProgram program, ProgramLock lock) {
     for (int left = 2; style == Style.GUARDED && lock.isHeld() && left > 0; left--) {
       try {
         lock.prove();
@@ -145,7 +145,7 @@ final class FileJob implements Job {
     }
   }
 
-  private void step(PatientProgram program, ProgramLock lock) throws Outcome {
+  private void step(HardMountProgram program, ProgramLock lock) throws Outcome {
     if ((hasLock() && !lock.isHeld() && !lock.tryTake(false)) || model.isContested()) {
       return;
     }
@@ -165,7 +165,7 @@ final class FileJob implements Job {
     }
   }
 
-  private void change(PatientProgram program) throws Outcome {
+  private void change(HardMountProgram program) throws Outcome {
     chosenTime = Optional.empty();
     model.begin(program.chance, plain).make(program, handle);
     model.onReturned();
@@ -174,7 +174,7 @@ final class FileJob implements Job {
     }
   }
 
-  private void setTime(PatientProgram program) throws Outcome {
+  private void setTime(HardMountProgram program) throws Outcome {
     Timestamp time =
         Timestamp.newBuilder().setSeconds(1 + program.chance.nextInt(1_000_000)).build();
     chosenTime = Optional.of(time);
@@ -182,15 +182,15 @@ final class FileJob implements Job {
         "utimens of inode " + inode,
         () ->
             program.vfs.setAttributes(
-                PatientProgram.ROOT, inode, handle, new AttributeChange().mtime(time)));
+                HardMountProgram.ROOT, inode, handle, new AttributeChange().mtime(time)));
   }
 
   /** A read reports no loss, so only the last fsync can tell whether it was right. */
-  private void read(PatientProgram program) throws Outcome {
+  private void read(HardMountProgram program) throws Outcome {
     hasMissedBytes |= !model.isCurrent(program.read(handle));
   }
 
-  private void sync(PatientProgram program) throws Outcome {
+  private void sync(HardMountProgram program) throws Outcome {
     program.run("fsync of inode " + inode, () -> program.files.fsync(handle, true));
     model.onSent();
   }
@@ -209,7 +209,7 @@ final class FileJob implements Job {
   }
 
   @Override
-  public void intrude(PatientProgram intruder) throws Outcome {
+  public void intrude(HardMountProgram intruder) throws Outcome {
     if (hasLock() && intruder.chance.nextInt(5) > 0) {
       takeLock(intruder, intruder.chance.nextInt(4) > 0);
     } else if (style != Style.DELETED) {
@@ -217,7 +217,7 @@ final class FileJob implements Job {
     }
   }
 
-  private void changeAsIntruder(PatientProgram intruder) throws Outcome {
+  private void changeAsIntruder(HardMountProgram intruder) throws Outcome {
     long own = intruder.open(inode, OpenMode.READ_WRITE);
     List.of(causes, intruder.causes).forEach(each -> each.add(this, intruder.nowNs()));
     try {
@@ -234,7 +234,7 @@ final class FileJob implements Job {
     intruder.files.release(own);
   }
 
-  private void takeLock(PatientProgram intruder, boolean conflicts) throws Outcome {
+  private void takeLock(HardMountProgram intruder, boolean conflicts) throws Outcome {
     long own = intruder.open(shape.inode(), OpenMode.READ_WRITE);
     ProgramLock lock =
         new ProgramLock(
@@ -263,7 +263,7 @@ final class FileJob implements Job {
   }
 
   @Override
-  public void judge(PatientProgram reader) throws Outcome {
+  public void judge(HardMountProgram reader) throws Outcome {
     if (style == Style.DELETED) {
       return;
     }

@@ -13,23 +13,23 @@ interface Job {
     /**
      * @param directory that of the round, perhaps in a snapshot
      */
-    String take(PatientProgram reader, long directory) throws Outcome;
+    String take(HardMountProgram reader, long directory) throws Outcome;
   }
 
   MountNode owner();
 
   /** On the owner's mount, before the faults. */
-  void prepare(PatientProgram program, long directory) throws Outcome;
+  void prepare(HardMountProgram program, long directory) throws Outcome;
 
   /** Makes changes until the faults are over, a call fails, or another mount interferes. */
-  void work(PatientProgram program) throws Outcome;
+  void work(HardMountProgram program) throws Outcome;
 
   /** Notes what any mount must see from now on. */
   Look beginLook();
 
   /** On another mount, at most once: changes or locks what the owner uses. */
-  void intrude(PatientProgram intruder) throws Outcome;
+  void intrude(HardMountProgram intruder) throws Outcome;
 
   /** Judges what is left when all programs have ended, and all mounts have synced. */
-  void judge(PatientProgram reader) throws Outcome;
+  void judge(HardMountProgram reader) throws Outcome;
 }

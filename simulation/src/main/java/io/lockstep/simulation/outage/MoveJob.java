@@ -50,7 +50,7 @@ final class MoveJob implements Job {
   }
 
   @Override
-  public void prepare(PatientProgram program, long parent) throws Outcome {
+  public void prepare(HardMountProgram program, long parent) throws Outcome {
     causes = program.causes;
     folder = makeDirectory(program, parent, name);
     directory = folder;
@@ -58,7 +58,7 @@ final class MoveJob implements Job {
   }
 
   @Override
-  public void work(PatientProgram program) {
+  public void work(HardMountProgram program) {
     try {
       while (program.awaitStep()) {
         String next = nameOf(begun++);
@@ -77,7 +77,7 @@ final class MoveJob implements Job {
     return name + "." + step;
   }
 
-  private static long makeDirectory(PatientProgram program, long parent, String entry)
+  private static long makeDirectory(HardMountProgram program, long parent, String entry)
       throws Outcome {
     program.find(parent, entry);
     return program
@@ -85,11 +85,11 @@ final class MoveJob implements Job {
             "mkdir of " + entry,
             () ->
                 program.vfs.makeDirectory(
-                    PatientProgram.ROOT, parent, PatientProgram.bytes(entry), 0755))
+                    HardMountProgram.ROOT, parent, HardMountProgram.bytes(entry), 0755))
         .getInode();
   }
 
-  private void move(PatientProgram program, String file) throws Outcome {
+  private void move(HardMountProgram program, String file) throws Outcome {
     byte[] bytes = new byte[program.chance.nextInt(5) == 0 ? 0 : program.chance.nextInt(9_000)];
     program.chance.nextBytes(bytes);
     program.find(directory, file);
@@ -105,7 +105,7 @@ final class MoveJob implements Job {
           "chmod of " + file,
           () ->
               program.vfs.setAttributes(
-                  PatientProgram.ROOT, inode, new AttributeChange().mode(MODE)));
+                  HardMountProgram.ROOT, inode, new AttributeChange().mode(MODE)));
       program.run("close of " + file, () -> program.files.flush(handle));
       closed.put(file, new Moved(directory, ByteString.copyFrom(bytes)));
     } finally {
@@ -120,7 +120,7 @@ final class MoveJob implements Job {
   }
 
   @Override
-  public void intrude(PatientProgram intruder) throws Outcome {
+  public void intrude(HardMountProgram intruder) throws Outcome {
     String recent = nameOf(Math.max(0, begun - 1 - intruder.chance.nextInt(3)));
     long parent = directory;
     try {
@@ -141,7 +141,7 @@ final class MoveJob implements Job {
   }
 
   /** Removes a file after reading it, as the consumer of a spool directory does. */
-  private void consume(PatientProgram intruder, long parent, String entry) throws Outcome {
+  private void consume(HardMountProgram intruder, long parent, String entry) throws Outcome {
     Attributes found = intruder.lookup(parent, entry);
     if (found.getType() != FileType.REGULAR || !closed.containsKey(entry)) {
       return;
@@ -155,19 +155,19 @@ final class MoveJob implements Job {
     onUsing(intruder);
     intruder.run(
         "unlink of " + entry,
-        () -> intruder.vfs.unlink(PatientProgram.ROOT, parent, PatientProgram.bytes(entry)));
+        () -> intruder.vfs.unlink(HardMountProgram.ROOT, parent, HardMountProgram.bytes(entry)));
     if (!intruder.outages.isSilent(owner)) {
       consumed = entry;
     }
   }
 
-  private void onUsing(PatientProgram intruder) {
+  private void onUsing(HardMountProgram intruder) {
     causes.add(this, intruder.nowNs());
     causes.add(Causes.Scope.REMOVALS, intruder.nowNs());
   }
 
   @Override
-  public void judge(PatientProgram reader) throws Outcome {
+  public void judge(HardMountProgram reader) throws Outcome {
     Map<String, Long> rescued = new HashMap<>();
     for (Attributes top :
         reader.find(reader.vfs.options().root(), "lost+found").stream().toList()) {
@@ -188,11 +188,11 @@ final class MoveJob implements Job {
     }
   }
 
-  private static boolean isWhole(PatientProgram reader, long inode, Moved moved) throws Outcome {
+  private static boolean isWhole(HardMountProgram reader, long inode, Moved moved) throws Outcome {
     return ByteString.copyFrom(reader.readFile(inode)).equals(moved.bytes);
   }
 
-  private static void addFiles(PatientProgram reader, long directory, Map<String, Long> files)
+  private static void addFiles(HardMountProgram reader, long directory, Map<String, Long> files)
       throws Outcome {
     for (String entry : reader.list(directory).keySet()) {
       Attributes found = reader.lookup(directory, entry);

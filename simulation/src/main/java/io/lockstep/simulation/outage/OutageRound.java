@@ -29,7 +29,7 @@ public final class OutageRound {
   private static final long ROUND_SECONDS = 3_000;
 
   private interface Task {
-    void run(PatientProgram program) throws Outcome;
+    void run(HardMountProgram program) throws Outcome;
   }
 
   private final Cluster cluster;
@@ -39,7 +39,7 @@ public final class OutageRound {
   private final LockHistory locks = new LockHistory();
   private final Map<MountNode, Causes> causes = new LinkedHashMap<>();
   private final Map<String, Job> jobs = new LinkedHashMap<>();
-  private final List<PatientProgram> programs = new ArrayList<>();
+  private final List<HardMountProgram> programs = new ArrayList<>();
   private final List<Task> lastChecks = new ArrayList<>();
   private final MountNode victim;
   private long directory;
@@ -47,7 +47,7 @@ public final class OutageRound {
   private long appliedIndex;
   private long checkedNs;
 
-  /** For a healthy cluster with patient mounts. */
+  /** For a healthy cluster with hard mounts. */
   public OutageRound(Cluster cluster, Random random, int number, boolean namesBehind) {
     this.cluster = cluster;
     this.random = random;
@@ -85,9 +85,9 @@ public final class OutageRound {
               program
                   .vfs
                   .makeDirectory(
-                      PatientProgram.ROOT,
+                      HardMountProgram.ROOT,
                       program.vfs.options().root(),
-                      PatientProgram.bytes(name),
+                      HardMountProgram.bytes(name),
                       0755)
                   .getInode();
         });
@@ -133,7 +133,7 @@ public final class OutageRound {
     }
   }
 
-  private void awaitAnyMoment(PatientProgram program) {
+  private void awaitAnyMoment(HardMountProgram program) {
     do {
       program.await(outages.nextChange());
     } while (!outages.areOver() && program.chance.nextInt(4) == 0);
@@ -141,7 +141,7 @@ public final class OutageRound {
   }
 
   /** Earlier looks would recall all unsent work before the outage. */
-  private void visit(PatientProgram reader, Job job) throws Outcome {
+  private void visit(HardMountProgram reader, Job job) throws Outcome {
     reader.await(outages.nextChange());
     while (reader.awaitStep()) {
       if (reader.chance.nextInt(4) == 0) {
@@ -153,7 +153,7 @@ public final class OutageRound {
   }
 
   /** A snapshot may lack late work, but must not get it afterwards. */
-  private void makeSnapshot(PatientProgram program) throws Outcome {
+  private void makeSnapshot(HardMountProgram program) throws Outcome {
     awaitAnyMoment(program);
     if (!cluster.masters().isLeading()) {
       return;
@@ -175,7 +175,7 @@ public final class OutageRound {
     }
   }
 
-  private List<String> readSnapshot(PatientProgram reader, List<Job.Look> looks) throws Outcome {
+  private List<String> readSnapshot(HardMountProgram reader, List<Job.Look> looks) throws Outcome {
     long inode = reader.vfs.options().root();
     for (String entry : List.of(".snapshots", name, name)) {
       inode = reader.lookup(inode, entry).getInode();
@@ -188,13 +188,13 @@ public final class OutageRound {
   }
 
   /** A change succeeds only when the mount has its session, and has sent its queue. */
-  private void awaitReturn(PatientProgram program) {
+  private void awaitReturn(HardMountProgram program) {
     try {
       program.run(
           "mkdir",
           () ->
               program.vfs.makeDirectory(
-                  PatientProgram.ROOT, directory, PatientProgram.bytes(program.name), 0755));
+                  HardMountProgram.ROOT, directory, HardMountProgram.bytes(program.name), 0755));
     } catch (Outcome e) {
       program.onFailed(e, List.of(Causes.Scope.WORK));
     }
@@ -246,8 +246,8 @@ public final class OutageRound {
             mount.host(),
             role,
             () -> {
-              PatientProgram program =
-                  new PatientProgram(mount, role, chance, causes.get(mount), outages);
+              HardMountProgram program =
+                  new HardMountProgram(mount, role, chance, causes.get(mount), outages);
               programs.add(program);
               try {
                 task.run(program);
@@ -278,7 +278,7 @@ public final class OutageRound {
     }
     if (cluster.time().nowNs() - checkedNs > SECOND_NS / 4) {
       checkedNs = cluster.time().nowNs();
-      programs.forEach(PatientProgram::checkWait);
+      programs.forEach(HardMountProgram::checkWait);
     }
   }
 

@@ -32,14 +32,14 @@ final class ProgramLock {
     }
   }
 
-  private final PatientProgram program;
+  private final HardMountProgram program;
   private final Shape shape;
   private final long handle;
   private final LockHistory history;
   private final LockSpec spec;
   private Optional<LockHistory.Hold> hold = Optional.empty();
 
-  ProgramLock(PatientProgram program, Shape shape, long handle, LockHistory history) {
+  ProgramLock(HardMountProgram program, Shape shape, long handle, LockHistory history) {
     this.program = program;
     this.shape = shape;
     this.handle = handle;

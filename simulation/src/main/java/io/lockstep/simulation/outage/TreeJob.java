@@ -69,19 +69,19 @@ final class TreeJob implements Job {
   }
 
   @Override
-  public void prepare(PatientProgram program, long parent) throws Outcome {
+  public void prepare(HardMountProgram program, long parent) throws Outcome {
     causes = program.causes;
     directory =
         program
             .vfs
-            .makeDirectory(PatientProgram.ROOT, parent, PatientProgram.bytes(name), 0755)
+            .makeDirectory(HardMountProgram.ROOT, parent, HardMountProgram.bytes(name), 0755)
             .getInode();
     program.note("is inode " + directory);
     sync(program);
   }
 
   @Override
-  public void work(PatientProgram program) {
+  public void work(HardMountProgram program) {
     try {
       while (program.awaitStep()) {
         for (int left = 2; left > 0 && foreign.isEmpty(); left--) {
@@ -95,7 +95,7 @@ final class TreeJob implements Job {
     }
   }
 
-  private void step(PatientProgram program) throws Outcome {
+  private void step(HardMountProgram program) throws Outcome {
     String file = anyName(program);
     String target = anyName(program);
     inUse = List.of(file, target);
@@ -114,7 +114,7 @@ final class TreeJob implements Job {
       next.remove(file);
       program.run(
           "unlink of " + file,
-          () -> vfs.unlink(PatientProgram.ROOT, directory, PatientProgram.bytes(file)));
+          () -> vfs.unlink(HardMountProgram.ROOT, directory, HardMountProgram.bytes(file)));
     } else if (dice < 8) {
       int mode = 0600 + program.chance.nextInt(64);
       next.put(file, new Entry(next.get(file).value, mode));
@@ -122,7 +122,7 @@ final class TreeJob implements Job {
           "chmod of " + file,
           () ->
               vfs.setAttributes(
-                  PatientProgram.ROOT, found.get().getInode(), new AttributeChange().mode(mode)));
+                  HardMountProgram.ROOT, found.get().getInode(), new AttributeChange().mode(mode)));
     } else if (dice < 11) {
       findOwn(program, target);
       next.put(target, next.remove(file));
@@ -130,11 +130,11 @@ final class TreeJob implements Job {
           "rename of " + file + " to " + target,
           () ->
               vfs.rename(
-                  PatientProgram.ROOT,
+                  HardMountProgram.ROOT,
                   directory,
-                  PatientProgram.bytes(file),
+                  HardMountProgram.bytes(file),
                   directory,
-                  PatientProgram.bytes(target)));
+                  HardMountProgram.bytes(target)));
     } else {
       sync(program);
     }
@@ -142,7 +142,7 @@ final class TreeJob implements Job {
     inUse = List.of();
   }
 
-  private Optional<Attributes> findOwn(PatientProgram program, String file) throws Outcome {
+  private Optional<Attributes> findOwn(HardMountProgram program, String file) throws Outcome {
     Optional<Attributes> found = program.find(directory, file);
     if (found.isPresent() != states.get(returned).containsKey(file)) {
       throw new Outcome(ErrorCode.IO_ERROR, "the mount does not show its own change");
@@ -150,7 +150,7 @@ final class TreeJob implements Job {
     return found;
   }
 
-  private static String anyName(PatientProgram program) {
+  private static String anyName(HardMountProgram program) {
     return "n" + program.chance.nextInt(NAMES);
   }
 
@@ -160,7 +160,7 @@ final class TreeJob implements Job {
     return bytes;
   }
 
-  private void write(PatientProgram program, String file, OpenMode mode, byte value)
+  private void write(HardMountProgram program, String file, OpenMode mode, byte value)
       throws Outcome {
     long handle = program.create(directory, file, mode).handle();
     try {
@@ -172,7 +172,7 @@ final class TreeJob implements Job {
     }
   }
 
-  private void sync(PatientProgram program) throws Outcome {
+  private void sync(HardMountProgram program) throws Outcome {
     program.run("fsync of " + name, () -> program.vfs.fsyncDirectory(directory));
     synced = returned;
     syncedNs = program.nowNs();
@@ -211,7 +211,7 @@ final class TreeJob implements Job {
   }
 
   private static String readAll(
-      PatientProgram reader, long parent, Set<String> files, List<Long> found) throws Outcome {
+      HardMountProgram reader, long parent, Set<String> files, List<Long> found) throws Outcome {
     StringBuilder all = new StringBuilder();
     for (String file : files) {
       try {
@@ -258,7 +258,7 @@ final class TreeJob implements Job {
   }
 
   @Override
-  public void intrude(PatientProgram intruder) throws Outcome {
+  public void intrude(HardMountProgram intruder) throws Outcome {
     do {
       foreign = anyName(intruder);
     } while (inUse.contains(foreign));
@@ -272,7 +272,7 @@ final class TreeJob implements Job {
   }
 
   @Override
-  public void judge(PatientProgram reader) throws Outcome {
+  public void judge(HardMountProgram reader) throws Outcome {
     Map<String, Long> inodes = reader.list(directory);
     Set<String> listed = inodes.keySet();
     unlinks.judge(name, inodes);

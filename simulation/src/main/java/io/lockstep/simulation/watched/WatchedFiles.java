@@ -57,7 +57,8 @@ public final class WatchedFiles {
         .filter(scene -> !scene.mayHaveLostNames())
         .flatMap(scene -> scene.places.stream())
         .filter(place -> place.target().isKnown())
-        .<SnapshotImage.Expectation>map(place -> PlaceAtCut.of(place, cluster.time().steps()))
+        .<SnapshotImage.Expectation>map(
+            place -> PlaceAtSnapshotPoint.of(place, cluster.time().steps()))
         .toList();
   }
 

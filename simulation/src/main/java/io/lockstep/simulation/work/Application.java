@@ -59,7 +59,7 @@ public final class Application {
   private final Vfs vfs;
 
   /** Empty if calls have deadlines. */
-  private Optional<PatientCalls> calls = Optional.empty();
+  private Optional<HardMountCalls> calls = Optional.empty();
 
   private int syncedWrites;
 
@@ -133,13 +133,13 @@ public final class Application {
 
   /** Runs all that this application does, on its fiber. */
   void live(Runnable task) {
-    if (vfs != null && vfs.waits().isPatient()) {
-      calls = Optional.of(new PatientCalls(vfs, progress, chance));
+    if (vfs != null && vfs.waits().isHard()) {
+      calls = Optional.of(new HardMountCalls(vfs, progress, chance));
     }
     try {
       task.run();
     } finally {
-      calls.ifPresent(PatientCalls::close);
+      calls.ifPresent(HardMountCalls::close);
     }
   }
 
@@ -166,7 +166,7 @@ public final class Application {
 
   /** Whether the last call was given up, so that no program gets its result. */
   boolean isKilled() {
-    return calls.map(PatientCalls::isKilled).orElse(false);
+    return calls.map(HardMountCalls::isKilled).orElse(false);
   }
 
   /** Counts and notes a failed operation, then pauses. */

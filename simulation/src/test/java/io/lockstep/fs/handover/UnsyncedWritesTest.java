@@ -76,7 +76,7 @@ class UnsyncedWritesTest {
 
   private Task request(long handle, Task task) {
     return () -> {
-      KeptFile kept = handles.enter(handle);
+      OpenFileNotes kept = handles.enter(handle);
       try {
         task.run();
       } finally {
@@ -169,7 +169,7 @@ class UnsyncedWritesTest {
   void notesWithoutTheEpochAreCaught() throws IOException {
     EntryLog log = new EntryLog(memory);
     for (KeptEntry entry : log.entries(KeptEntry.BodyCase.HANDLE)) {
-      log.put(KeptFile.entry(entry.getHandle().toBuilder().clearUnsyncedEpoch().build()));
+      log.put(OpenFileNotes.entry(entry.getHandle().toBuilder().clearUnsyncedEpoch().build()));
     }
     cutPower();
     handOver();

@@ -33,7 +33,7 @@ final class Applications {
 
   /**
    * Starts the task as an application of that mount. Each of its waits has a deadline, even on a
-   * patient mount.
+   * hard mount.
    */
   void on(MountNode mount, Task task) {
     mount
@@ -51,7 +51,7 @@ final class Applications {
             });
   }
 
-  /** Starts the task as one system call, for which a patient mount waits without a deadline. */
+  /** Starts the task as one system call, for which a hard mount waits without a deadline. */
   void asOneCall(MountNode mount, Task task) {
     OperationLog operations = mount.vfs().operations();
     on(

@@ -31,7 +31,7 @@ class BadBlockMutantsTest {
   void lastBlockIsWrittenInPart() {
     assertThat(
             caught(
-                "store.SparingFile",
+                "store.BadSectorAvoidingFile",
                 "bad.all().contains(bytes.end() / BLOCK)",
                 "false",
                 test -> test.scrubMendsOffTheAgent(BadBlocksTest.LAST)))
@@ -41,7 +41,7 @@ class BadBlockMutantsTest {
   @Test
   void writeMeetsTheLastBlockOnTheAgent() {
     caught(
-        "server.objects.CutBlocks",
+        "server.objects.PartialBlocks",
         "object.sizeBytes() % BLOCK != 0",
         "false",
         BadBlocksTest::writeOverAllOfTheLastBlockMendsIt);
@@ -51,7 +51,7 @@ class BadBlockMutantsTest {
   void freedBlockIsNotFlushed() {
     assertThat(
             caught(
-                "store.SparingFile",
+                "store.BadSectorAvoidingFile",
                 "head.force(false);",
                 "head.size();",
                 BadBlocksTest::powerCutAfterAPassingErrorKeepsTheLastBlock))
@@ -62,7 +62,7 @@ class BadBlockMutantsTest {
   void objectGoesOnWithAFreedBlock() {
     assertThat(
             caught(
-                "store.SparingFile",
+                "store.BadSectorAvoidingFile",
                 "StoreFailure.code(e) == ErrorCode.NO_SPACE",
                 "false",
                 test -> test.lastBlockIsNotLeftAHoleOnFullDisks(BadBlocksTest.LAST)))
@@ -106,7 +106,7 @@ class BadBlockMutantsTest {
   void startForgetsARecordedRepair() {
     assertThat(
             caught(
-                "server.ReplicaKeeper",
+                "server.ReplicaLifecycle",
                 "replica.scrub::onInterrupted",
                 "(key, block) -> {}",
                 BadBlocksTest::repairThatAKillLeavesUnsyncedIsRepeated))
@@ -128,7 +128,7 @@ class BadBlockMutantsTest {
   void headHidesTheFailedSyncOfALayer() {
     assertThat(
             caught(
-                "store.SparingFile",
+                "store.BadSectorAvoidingFile",
                 "written = true;",
                 "",
                 BadBlocksTest::repairOfALayerWhoseSyncFailsIsRepeated))
@@ -139,7 +139,7 @@ class BadBlockMutantsTest {
   void layerStaysBad() {
     assertThat(
             caught(
-                "store.SparingFile",
+                "store.BadSectorAvoidingFile",
                 "!bad.all().contains(block)",
                 "true",
                 BadBlocksTest::sectorOfALayerIsMendedOnceForAllWhoShareIt))
@@ -151,7 +151,7 @@ class BadBlockMutantsTest {
     assertThat(
             caught(
                 "server.objects.ChangeOperation",
-                "cutBlocks.mend(agent, object);",
+                "partialBlocks.mend(agent, object);",
                 "",
                 test -> test.changesThatKeepAPartOfTheBlockMendIt(Harm.FLIPPED)))
         .contains("dropped out");
@@ -161,7 +161,7 @@ class BadBlockMutantsTest {
   void blockOfAnotherMemberUndoesAWrite() {
     assertThat(
             caught(
-                "server.objects.CutBlocks",
+                "server.objects.PartialBlocks",
                 "!replaceable.test(bytes(block))",
                 "false",
                 BadBlocksTest::writeOnItsWayToTheOthersIsNotUndone))
@@ -194,7 +194,7 @@ class BadBlockMutantsTest {
   void healCutsABadBlock() {
     caught(
         "server.repair.RepairBegin",
-        "cutBlocks.mend(agent, object());",
+        "partialBlocks.mend(agent, object());",
         "",
         test -> test.healMendsItsTargetAndItsSource(0, -50));
   }

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.fs.behind.BehindRules;
-import io.lockstep.fs.vfs.KernelLoans;
+import io.lockstep.fs.vfs.KernelCacheTimeouts;
 import io.lockstep.wire.message.Request.BodyCase;
 import org.junit.jupiter.api.Test;
 
 /** Tests what happens to changes written behind when their session ends (P18). */
 class BehindLossTest extends BehindCase {
   private void loseAFile(BehindRules rules) {
-    // A patient mount would send the file late (P32).
+    // A hard mount would send the file late (P32).
     start(Variants.production().with(rules).withCallTimeouts());
     cluster.network().cut("mount1", "master");
     run(first, () -> write("lost"));
@@ -46,7 +46,7 @@ class BehindLossTest extends BehindCase {
 
   @Test
   void holderThatIgnoresARecallLosesItsSession() {
-    // The next session of a patient mount inherits the delegation: see ReturnScenes.holdsUpAReader.
+    // The next session of a hard mount inherits the delegation: see ReturnScenes.holdsUpAReader.
     start(Variants.production().withCallTimeouts());
     long session = first.session();
     holding.add(BodyCase.APPLY_CHANGES);
@@ -72,18 +72,18 @@ class BehindLossTest extends BehindCase {
     start(BehindRules.PRODUCTION);
     cluster.network().cut("mount1", "master");
     stoppedClockNs = looksOnlyBefore ? first.host().nowNs() : 0;
-    KernelLoans loans = first.vfs().loans();
-    loans.onOutdated(inode -> first.fibers().sleep(20 * SECOND_NS));
+    KernelCacheTimeouts cacheTimeouts = first.vfs().cacheTimeouts();
+    cacheTimeouts.onOutdated(inode -> first.fibers().sleep(20 * SECOND_NS));
     int before = applications.codes().size();
     applications.on(
         first,
         () -> {
-          assertThat(loans.lend(first.vfs().attributes(directory))).isPositive();
+          assertThat(cacheTimeouts.lend(first.vfs().attributes(directory))).isPositive();
           first.vfs().makeDirectory(ROOT, directory, name("lock"), 0755);
         });
     run(second, () -> second.vfs().makeDirectory(ROOT, directory, name("lock"), 0755));
     assertThat(applications.codes()).hasSize(before + 1);
-    loans.onOutdated(inode -> {});
+    cacheTimeouts.onOutdated(inode -> {});
     pass(12);
     cluster.network().mend("mount1", "master");
     applications.await(before + 2);

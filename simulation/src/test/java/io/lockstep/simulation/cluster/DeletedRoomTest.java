@@ -107,7 +107,7 @@ class DeletedRoomTest {
         scene(DeletedRoomTest::hopelessCallFailsAtOnceAndAnotherTakesOnlyWhatItNeeds)
             .catches(
                 "a refused change never asks for room",
-                "storage.store.ComingRoom",
+                "storage.store.PendingFreeSpace",
                 "awaited = awaited.max(wanted);",
                 ""),
         scene(DeletedRoomTest::roomOnOneOfThreeFullDisksIsNotTaken)

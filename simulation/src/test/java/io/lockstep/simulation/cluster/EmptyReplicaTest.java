@@ -99,7 +99,7 @@ class EmptyReplicaTest {
 
   @Test
   void mutantsAreCaught() {
-    Patch.of("io.lockstep.storage.server.replicas.StampKeeper", "inStepAt(set) == 0", "true")
+    Patch.of("io.lockstep.storage.server.replicas.StampRecorder", "inStepAt(set) == 0", "true")
         .assertCaughtBy(() -> new EmptyReplicaTest().oldCopyIsAcceptedBeforeIt());
     Patch.of("io.lockstep.metadata.catalogue.CopyJudge", "reader.wasNeverInStep()", "false")
         .assertCaughtBy(() -> new EmptyReplicaTest().restoreStillAsksBeforeItUsesOldCopies());

@@ -153,7 +153,7 @@ class ForgetfulDiskTest {
     }
   }
 
-  /** No pending mark leads this heal. The first pardon must not hide the second loss. */
+  /** No pending mark leads this heal. The first readmission must not hide the second loss. */
   @Test
   void forgottenEndOfAFullHealIsRepeated() {
     try (RollbackCase it = withFile()) {
@@ -161,7 +161,7 @@ class ForgetfulDiskTest {
       it.write("file", "new");
       it.pass(2);
       forget(it.cluster, it.storage(1), older, Outage.ALONE);
-      it.cluster.await("the pardon", 10, () -> it.storage(1).daemon().isRegistered());
+      it.cluster.await("the readmission", 10, () -> it.storage(1).daemon().isRegistered());
       SimDisk.Image kept = it.copy(1);
       assertThat(it.objects(1, "replicas")).containsExactly("old");
       it.awaitWhole();

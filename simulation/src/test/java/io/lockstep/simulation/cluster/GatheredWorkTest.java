@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 class GatheredWorkTest {
   private static final String BATCHER = "io.lockstep.replication.writes.PostOpBatcher";
   private static final String CYCLES = "io.lockstep.replication.writes.WriteCycles";
-  private static final String REST = "io.lockstep.metadata.server.names.ReaperRest";
+  private static final String REST = "io.lockstep.metadata.server.names.ReaperBackoff";
   private static final int PAGE_BYTES = 4096;
   private static final int SAVES = 250;
 

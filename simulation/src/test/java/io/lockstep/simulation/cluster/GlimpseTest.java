@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that a {@code stat} by name gets the size of a live file from its writer (P43). */
 class GlimpseTest extends SharingCase {
-  private static final String SIZES = "io.lockstep.metadata.server.names.GlimpsedSizes";
+  private static final String SIZES = "io.lockstep.metadata.server.names.UnloggedSizes";
   private static final int LOGS = 100;
 
   private long handle;
@@ -154,7 +154,10 @@ class GlimpseTest extends SharingCase {
   @Test
   void glimpseForAllWhoWaitIsCaught() {
     assertCaught(
-        Patch.of("io.lockstep.lockd.server.Glimpses", "all.contains(Optional.empty())", "false"),
+        Patch.of(
+            "io.lockstep.lockd.server.UnloggedSizeQueries",
+            "all.contains(Optional.empty())",
+            "false"),
         GlimpseTest::new,
         GlimpseTest::openFileGetsItsSizeBesideAGlimpse);
   }

@@ -36,11 +36,11 @@ class HandoverScenesTest extends BehindCase {
   @SuppressWarnings("ImmutableEnumChecker") // Patches and scenes are immutable.
   enum Mutant {
     DOES_NOT_WAIT(
-        Patch.of(NOTES, "while (loansLeftNs() > 0)", "if (false)"),
-        HandoverScenesTest::loansEndBeforeTheOldSession),
+        Patch.of(NOTES, "while (cacheTimeoutsLeftNs() > 0)", "if (false)"),
+        HandoverScenesTest::cacheTimeoutsEndBeforeTheOldSession),
     FORGETS_LATE_THREADS(
-        Patch.of("io.lockstep.fs.vfs.KernelLoans", "+ LentNames.LATE_NS_MAX", ""),
-        HandoverScenesTest::loansEndBeforeTheOldSession),
+        Patch.of("io.lockstep.fs.vfs.KernelCacheTimeouts", "+ KernelCachedNames.LATE_NS_MAX", ""),
+        HandoverScenesTest::cacheTimeoutsEndBeforeTheOldSession),
     LENDS_AT_ANY_LEVEL(
         Patch.of(NOTES, "< FeatureLevel.FIFTH", "< 0"),
         HandoverScenesTest::nothingIsLentWhileAnOlderReleaseMayTakeOver),
@@ -109,7 +109,7 @@ class HandoverScenesTest extends BehindCase {
     pass(2);
   }
 
-  // ---- loans
+  // ---- cached entries
 
   private void makePath() {
     run(
@@ -155,9 +155,9 @@ class HandoverScenesTest extends BehindCase {
   }
 
   @Test
-  void loansEndBeforeTheOldSession() {
+  void cacheTimeoutsEndBeforeTheOldSession() {
     start(behind().withNamesSync());
-    // The thread takes its answer late, and the loan begins only then.
+    // The thread takes its answer late, and the cached entry begins only then.
     run(first, () -> kernel().statWithoutPages(directory, () -> first.fibers().sleep(SECOND_NS)));
     assertThat(first.tryHandOver()).isTrue();
     assertThat(first.keptAttributes(directory)).isNotNull();

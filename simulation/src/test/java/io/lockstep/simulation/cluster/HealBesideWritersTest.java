@@ -8,7 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.storage.heal.HealTurns;
+import io.lockstep.storage.heal.HealScheduler;
 import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.server.objects.ItemOperation;
@@ -127,7 +127,7 @@ class HealBesideWritersTest {
   @Test
   void healingSmallFilesOneByOneIsCaught() {
     assertThat(
-            Patch.of(HealTurns.class, "WAVES_MAX / Math.max(1, shares.size())", "0")
+            Patch.of(HealScheduler.class, "WAVES_MAX / Math.max(1, shares.size())", "0")
                 .assertCaughtBy(() -> new HealBesideWritersTest().smallFilesShareTheirFlushes()))
         .contains("the flushes of marks");
   }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.management.ThreadMXBean;
 import io.lockstep.core.Build;
 import io.lockstep.core.MemberMode;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.simulation.Mutants;
 import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.Convert;
@@ -42,7 +42,7 @@ class IdleMasterTest {
   private static final long SECOND_NS = 1_000_000_000L;
   private static final int SETS_PER_DAEMON = 20;
   private static final int SECONDS = 10;
-  private static final int STAMPS = (int) (SECONDS * SECOND_NS / KeeperTimes.DEFAULT.stampNs());
+  private static final int STAMPS = (int) (SECONDS * SECOND_NS / ControllerTimes.DEFAULT.stampNs());
   private static final long TIB = 1L << 40;
 
   private final List<LogOperation> logged = new ArrayList<>();

@@ -38,7 +38,7 @@ class InlineScenesTest {
 
   @Test
   void trustingAFailedDraftIsCaught() {
-    Patch.of("io.lockstep.storage.server.disk.InlineKeeper", "onSyncFailed(e)", "onSynced(draft)")
+    Patch.of("io.lockstep.storage.server.disk.InlinePolicy", "onSyncFailed(e)", "onSynced(draft)")
         .assertCaughtBy(() -> new InlineScenesTest().rowOutlivesAFailedSyncOfItsDraft());
   }
 

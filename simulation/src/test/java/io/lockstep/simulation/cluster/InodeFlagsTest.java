@@ -103,7 +103,7 @@ class InodeFlagsTest {
 
   @Test
   void flagThatArrivesUnderALaterLeaseIsNotSet() {
-    // A patient mount would keep its lease until the flag is set.
+    // A hard mount would keep its lease until the flag is set.
     try (SizeCase scene = new SizeCase(1, 1, Variants.production().withCallTimeouts())) {
       scene.first.run(program -> program.append("a").fsync());
       scene.holdPastTimeout(request -> request.getSetAttributes().hasFlags());

@@ -96,7 +96,7 @@ final class LateWorkScenes extends ReturnStage {
     assertThat(list(other, branch)).containsExactly("leaf");
   }
 
-  /** The changes fill two batches, and the heir expires between them. */
+  /** The changes fill two batches, and the reclaiming session expires between them. */
   void newDirectoryNeedsTheName() {
     removeTree();
     long made = end(mkdir(away, "tree")).getInode();

@@ -66,8 +66,8 @@ class LateWorkTest {
           Scene.SIXTH_TREE.catches("removes the parent", SKIPPED, "if (stays)", "if (false)"),
           Scene.SIXTH_NEW_TREE.catches(
               "forgets dropped inodes",
-              "metadata.catalogue.Estates",
-              ".addAllDropped(estate.getDroppedList())",
+              "metadata.catalogue.CourtesyStates",
+              ".addAllDropped(courtesyState.getDroppedList())",
               ""),
           Scene.TIMES.catches(
               "keeps the old mtime",
@@ -77,7 +77,7 @@ class LateWorkTest {
           Scene.TIMES.catches(
               "dates names by the call",
               "metadata.catalogue.DelegationOperations",
-              "if (ofHeir &&",
+              "if (ofReclaimer &&",
               "if (false &&"),
           Scene.COPY.catches("removes the source", SKIPPED, "|| !dropped.isEmpty()", ""),
           Scene.COPY_AND_LOOKUP.catches(

@@ -64,21 +64,21 @@ class LateWriteTest {
     cluster.close();
   }
 
-  /** A patient mount would report its lease to the next lockd. */
+  /** A hard mount would report its lease to the next lockd. */
   private static Variants losingLeases() {
     return Variants.production().withCallTimeouts();
   }
 
   @ParameterizedTest
   @EnumSource(names = {"BROKEN", "SLOW"})
-  void patientMountFinishesItsWrite(Path path) {
+  void hardMountFinishesItsWrite(Path path) {
     start(Variants.production());
     assertThat(writeAcrossAnOutage(path)).isEqualTo(ErrorCode.OK);
     assertThat(readElsewhere()).isEqualTo("newest");
   }
 
   @Test
-  void patientMountSparesNewerBytes() {
+  void hardMountSparesNewerBytes() {
     start(Variants.production());
     assertThat(overwriteBeforeALateWrite()).isEqualTo("theirs");
   }

@@ -14,8 +14,8 @@ class OldDiskMutantsTest {
     IGNORES_STAMP("wire.DirectoryAges", "own.getStamp() < remembered.getStamp()", "false"),
     IGNORES_REPEATED_RUN("wire.DirectoryAges", "|| repeatsRun", ""),
     KEEPS_MEMBER_WHOLE(
-        "storage.server.replicas.ConfigKeeper", "renumbering.before(replica.set);", ""),
-    KEEPS_POSITION_OF_HEAL("storage.server.ReplicaKeeper", "compared(set) != 0", "false"),
+        "storage.server.replicas.AdoptedConfigs", "renumbering.before(replica.set);", ""),
+    KEEPS_POSITION_OF_HEAL("storage.server.ReplicaLifecycle", "compared(set) != 0", "false"),
     KEEPS_DELETED_OBJECTS(
         "storage.heal.Healer", "ListOwn(sweep, cursor, listsAll)", "ListOwn(sweep, cursor, false)"),
     NEEDS_NO_SOURCE("metadata.sets.TrustTable", "!accepted rw none WAIT", "!accepted rw none HEAL"),
@@ -26,7 +26,7 @@ class OldDiskMutantsTest {
     IGNORES_FORKED_NAMES("metadata.server.sets.Forks", "hasRival(choice, ofNames)", "false"),
     OVERWRITES_LATE_HISTORY("metadata.catalogue.Lineage", "&& !haveForked(one, other)", ""),
     ADOPTS_UNJUDGED(
-        "storage.server.replicas.ConfigKeeper",
+        "storage.server.replicas.AdoptedConfigs",
         "EpochJumps.isBetween(replica.view().epoch(), message.getEpoch())",
         "false"),
     REMEMBERS_DELETIONS("metadata.server.Leadership", "operation.hasFallBack()", "false"),

@@ -18,8 +18,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Outages that patient mounts meet while they have one file open. Confined to the simulation and
- * its fibers.
+ * Outages that hard mounts meet while they have one file open. Confined to the simulation and its
+ * fibers.
  */
 final class OutageScenes implements AutoCloseable {
   private static final int SEGMENT_BYTES = 64 << 10;

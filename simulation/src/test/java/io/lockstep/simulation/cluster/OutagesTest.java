@@ -47,7 +47,7 @@ class OutagesTest {
           Scene.NO_MASTER.catches(
               "lock times out",
               "fs.locks.FileLocks",
-              "blocking || patient.getAsBoolean()",
+              "blocking || hard.getAsBoolean()",
               "blocking"),
           Scene.KILLS.catches(
               "ignores a kill", "fs.calls.CallWait", "left = program.hasLeft();", ""),
@@ -63,12 +63,12 @@ class OutagesTest {
           Scene.TOO_FEW.catches(
               "fails with too few",
               "replication.transaction.Transaction",
-              "(patient && !config.isWritable())",
+              "(hard && !config.isWritable())",
               "false"),
           Scene.TOO_FEW.catches(
               "fails at a refused report",
               "replication.transaction.Transaction",
-              "stays && patient",
+              "stays && hard",
               "false"),
           Scene.TOO_FEW.catches(
               "buffers with too few",
@@ -76,9 +76,9 @@ class OutagesTest {
               "awaitMembers(offset, bytes.remaining(), begun);",
               ""),
           Scene.HUNG_REPLICA.catches(
-              "request times out", "replication.members.Members", "configs.isPatient()", "false"),
+              "request times out", "replication.members.Members", "configs.isHard()", "false"),
           Scene.NO_REPLICA.catches(
-              "read gives up", "replication.members.ReadRunner", "session.isPatient()", "false"),
+              "read gives up", "replication.members.ReadRunner", "session.isHard()", "false"),
           Scene.BAD_PATH.catches(
               "never makes way", "replication.leases.LeaseOutages", "suspension.giveWay();", ""),
           Scene.BAD_PATH.catches(

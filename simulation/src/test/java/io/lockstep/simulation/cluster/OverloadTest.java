@@ -9,8 +9,8 @@ import io.lockstep.core.Times;
 import io.lockstep.fs.locks.LockSpec;
 import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.metadata.sets.KeeperRules;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerRules;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.simulation.world.SimNetwork.Stall;
@@ -33,13 +33,13 @@ import org.junit.jupiter.params.provider.MethodSource;
 class OverloadTest {
   private static final long SECOND_NS = 1_000_000_000L;
 
-  /** A patient mount outlasts most mutants of these rules, so they need one with a timeout. */
+  /** A hard mount outlasts most mutants of these rules, so they need one with a timeout. */
   enum Mounts {
-    PATIENT,
+    HARD,
     WITH_TIMEOUT;
 
     Variants variants() {
-      return this == PATIENT ? Variants.production() : Variants.production().withCallTimeouts();
+      return this == HARD ? Variants.production() : Variants.production().withCallTimeouts();
     }
   }
 
@@ -85,9 +85,9 @@ class OverloadTest {
         Mounts.WITH_TIMEOUT
             .variants()
             .with(
-                new KeeperRules() {
+                new ControllerRules() {
                   @Override
-                  protected boolean mayBeSlow(long silenceNs, KeeperTimes times) {
+                  protected boolean mayBeSlow(long silenceNs, ControllerTimes times) {
                     return false;
                   }
                 }));

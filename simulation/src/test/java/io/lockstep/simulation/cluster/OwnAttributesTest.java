@@ -106,7 +106,7 @@ class OwnAttributesTest {
 
   @Test
   void syncedBytesStayInTheSizeWhileALeaseEndsUnclean() {
-    // A patient mount never gives up the report.
+    // A hard mount never gives up the report.
     try (SizeCase it = new SizeCase(1, 3, Variants.production().withCallTimeouts())) {
       it.first.run(file -> file.append("synced").fsync());
       it.holdPastTimeout(Request::hasRefreshInodes);
@@ -184,12 +184,12 @@ class OwnAttributesTest {
             file -> file.set(new AttributeChange().mtimeNow()));
     try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
       List<Long> dropped = new ArrayList<>();
-      it.first.mount.vfs().loans().onOutdated(dropped::add);
+      it.first.mount.vfs().cacheTimeouts().onOutdated(dropped::add);
       it.first.stat();
       for (SizeCase.Steps change : changes) {
         it.pass(7);
         it.first.run(OwnAttributesTest::lookUp);
-        assertThat(it.first.mount.vfs().loans().lend(it.first.stat())).isPositive();
+        assertThat(it.first.mount.vfs().cacheTimeouts().lend(it.first.stat())).isPositive();
         dropped.clear();
         it.first.run(change);
 

@@ -40,7 +40,7 @@ class OwnFilesTest extends BehindCase {
 
   @Test
   void fileIsClosedIfItNeverGetsALease() {
-    // A patient mount would go on waiting for that lease.
+    // A hard mount would go on waiting for that lease.
     writeAFile(Variants.production().withCallTimeouts());
     forge =
         request -> request.hasApplyChanges() ? Replies.failure(ErrorCode.SESSION_ENDED, "") : null;

@@ -6,7 +6,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Vfs;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -34,7 +34,7 @@ class PendingNamesTest extends ReadersCase {
   @ParameterizedTest
   @EnumSource
   void noMountMissesWhatAnotherHasSeen(Sight sight) {
-    beginRename(KeeperRules.PRODUCTION);
+    beginRename(ControllerRules.PRODUCTION);
     assertThat(on(third, () -> seesRename(sight))).isTrue();
     assertThat(on(reader, () -> finds(reader, NEW))).isTrue();
   }
@@ -43,7 +43,7 @@ class PendingNamesTest extends ReadersCase {
   @EnumSource
   void masterThatAnswersAtOnceIsCaught(Sight sight) {
     beginRename(
-        new KeeperRules() {
+        new ControllerRules() {
           @Override
           public boolean withholdsNames() {
             return false;
@@ -55,12 +55,12 @@ class PendingNamesTest extends ReadersCase {
 
   @Test
   void otherNamesDoNotWait() {
-    beginRename(KeeperRules.PRODUCTION);
+    beginRename(ControllerRules.PRODUCTION);
     assertThat(on(third, () -> finds(third, BehindCase.name("other")))).isFalse();
     assertThat(on(reader, () -> finds(reader, NEW))).as("the recall has arrived").isFalse();
   }
 
-  private void beginRename(KeeperRules rules) {
+  private void beginRename(ControllerRules rules) {
     cluster =
         new Cluster(
             1, 3, 3, Variants.production().with(rules).withPushes(push -> arrives.test(push)));

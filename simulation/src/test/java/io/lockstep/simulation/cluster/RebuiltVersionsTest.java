@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 /** A heal reads and stores once what versions and clones of an image share (P40, P41). */
 class RebuiltVersionsTest {
   private static final long ONCE_MAX = 13 * IMAGE_BYTES / 10;
-  private static final String BORROWING = "io.lockstep.storage.server.repair.Borrowing";
+  private static final String REUSING = "io.lockstep.storage.server.repair.BlockReuse";
   private static final String DIFFERENT = "the copies of an object";
 
   @Test
@@ -87,13 +87,13 @@ class RebuiltVersionsTest {
   }
 
   @Test
-  void lenderThatIsWrittenDuringALoanProvesNothing() {
+  void donorThatIsWrittenDuringASharedRangeProvesNothing() {
     try (RebuildCase scene = new RebuildCase(1)) {
       scene.addVersions(1);
       scene.it.pass(3);
       Delays.Delay answer = scene.delays.delayAnswers((to, r) -> r.hasListSharedBlocks());
       scene.drainThird();
-      scene.it.cluster.await("a loan", 20, () -> !answer.late().isEmpty());
+      scene.it.cluster.await("a shared range", 20, () -> !answer.late().isEmpty());
       scene.write(0, 1);
       scene.it.pass(2.5);
       scene.delays.end(answer, scene.it);
@@ -105,23 +105,23 @@ class RebuiltVersionsTest {
   @Test
   void trustingTheFirstAnswerIsCaught() {
     assertThat(
-            Patch.of(BORROWING, "still.and(", "still.or(")
-                .assertCaughtBy(
-                    () -> new RebuiltVersionsTest().lenderThatIsWrittenDuringALoanProvesNothing()))
+            Patch.of(REUSING, "still.and(", "still.or(")
+                .assertCaughtBy(() ->
+                    new RebuiltVersionsTest().donorThatIsWrittenDuringASharedRangeProvesNothing()))
         .contains(DIFFERENT);
   }
 
   @Test
-  void lenderThatHasMissedAWriteProvesNothing() {
+  void donorThatHasMissedAWriteProvesNothing() {
     try (RebuildCase scene = new RebuildCase(0)) {
       scene.third.kill(false);
       scene.write(0, 1);
       scene.addVersions(1);
       scene.it.pass(3);
-      Delays.Delay lender = failHealOfImage(scene);
+      Delays.Delay donor = failHealOfImage(scene);
       scene.third.start();
       scene.it.pass(5);
-      scene.delays.drop(lender);
+      scene.delays.drop(donor);
       scene.awaitInStep(scene.third);
       scene.assertEqualCopies();
     }
@@ -133,20 +133,20 @@ class RebuiltVersionsTest {
   }
 
   @Test
-  void ignoringThePendingMarkOfALenderIsCaught() {
+  void ignoringThePendingMarkOfADonorIsCaught() {
     assertThat(
             Patch.of(SharedListing.class, "!isMissed(relative, marks)", "true")
                 .assertCaughtBy(
-                    () -> new RebuiltVersionsTest().lenderThatHasMissedAWriteProvesNothing()))
+                    () -> new RebuiltVersionsTest().donorThatHasMissedAWriteProvesNothing()))
         .contains(DIFFERENT);
   }
 
   @Test
-  void lenderThatWasNeverComparedProvesNothing() {
+  void donorThatWasNeverComparedProvesNothing() {
     try (RebuildCase scene = new RebuildCase(1)) {
       scene.addVersions(1);
       scene.it.pass(3);
-      Delays.Delay lender = failHealOfImage(scene);
+      Delays.Delay donor = failHealOfImage(scene);
       Delays.Delay listing = scene.delays.delayAnswers((to, request) -> request.hasListObjects());
       scene.drainThird();
       scene.it.cluster.await("the heal", 20, () -> !listing.late().isEmpty());
@@ -155,18 +155,18 @@ class RebuiltVersionsTest {
       scene.it.pass(2.5);
       scene.delays.end(listing, scene.it);
       scene.it.pass(2);
-      scene.delays.drop(lender);
+      scene.delays.drop(donor);
       scene.awaitInStep(scene.spares.get(0));
       scene.assertEqualCopies();
     }
   }
 
   @Test
-  void trustingEveryLenderIsCaught() {
+  void trustingEveryDonorIsCaught() {
     assertThat(
-            Patch.of(BORROWING, "trusted ?", "true ?")
+            Patch.of(REUSING, "trusted ?", "true ?")
                 .assertCaughtBy(
-                    () -> new RebuiltVersionsTest().lenderThatWasNeverComparedProvesNothing()))
+                    () -> new RebuiltVersionsTest().donorThatWasNeverComparedProvesNothing()))
         .contains(DIFFERENT);
   }
 

@@ -9,7 +9,7 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.metadata.catalogue.Restoring;
-import io.lockstep.metadata.sets.KeeperRules;
+import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.metadata.sets.PlacementRules;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Peer;
@@ -221,7 +221,7 @@ class ReplicaCountTest {
     Variants variants =
         Variants.production()
             .with(
-                new KeeperRules() {
+                new ControllerRules() {
                   @Override
                   public PlacementRules placement() {
                     return rules;

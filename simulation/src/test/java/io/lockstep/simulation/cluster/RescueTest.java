@@ -25,7 +25,7 @@ class RescueTest {
     FULL(RescueScenes::disksAreFull),
     STRANGERS(RescueScenes::strangersHaveTakenTheDirectories),
     NEXT_OUTAGE(RescueScenes::rescueMeetsTheNextOutage),
-    NO_HEIR(RescueScenes::sessionLeavesNothing),
+    NO_RECLAIMER(RescueScenes::sessionLeavesNothing),
     WRITTEN(it -> it.nameHasArrivedWithoutItsBytes(false)),
     REMOVED(it -> it.nameHasArrivedWithoutItsBytes(true));
 

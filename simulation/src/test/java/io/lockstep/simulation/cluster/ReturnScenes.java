@@ -115,7 +115,7 @@ final class ReturnScenes extends ReturnStage {
     order(Request.newBuilder().setClearLeases(ClearLeases.newBuilder().setSession(away.session())));
   }
 
-  // ---- locks of an heir
+  // ---- locks of a reclaiming session
 
   void othersOnlyRead() {
     long held = lock(away, "a");
@@ -209,7 +209,7 @@ final class ReturnScenes extends ReturnStage {
     assertLost(held);
   }
 
-  void heirExpiresBeforeItsClaim() {
+  void reclaimerExpiresBeforeItsClaim() {
     long taken = lock(away, "a");
     long left = lock(away, "b");
     expire();
@@ -247,7 +247,7 @@ final class ReturnScenes extends ReturnStage {
     assertThat(exists(other, "late")).isFalse();
   }
 
-  // ---- names and open files of an heir
+  // ---- names and open files of a reclaiming session
 
   void answersWereLost() {
     long deleted = openDeleted();
@@ -262,7 +262,7 @@ final class ReturnScenes extends ReturnStage {
     assertReadable(deleted);
   }
 
-  void noHeirComesInTime() {
+  void noReclaimerComesInTime() {
     long held = lock(away, "a");
     long deleted = firstByte(away, openDeleted()).inode();
     expire();
@@ -276,7 +276,7 @@ final class ReturnScenes extends ReturnStage {
     master.jumpWall(TimeUnit.DAYS.toNanos(1));
     restartMaster(0);
     pass(3);
-    assertThat(cluster.masters().catalogue(Catalogue::estates)).isEmpty();
+    assertThat(cluster.masters().catalogue(Catalogue::courtesyStates)).isEmpty();
     mend();
     assertLost(held);
     end(mkdir(away, "next"));

@@ -23,8 +23,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /**
- * Two patient mounts, of which the first one goes away and returns. Confined to the simulation and
- * its fibers.
+ * Two hard mounts, of which the first one goes away and returns. Confined to the simulation and its
+ * fibers.
  */
 abstract class ReturnStage implements AutoCloseable {
   static final Caller ROOT = Caller.getDefaultInstance();

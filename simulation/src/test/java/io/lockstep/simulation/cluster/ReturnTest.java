@@ -8,7 +8,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.FieldSource;
 
-/** A patient mount keeps the locks, names and open files that no other one has taken (P32). */
+/** A hard mount keeps the locks, names and open files that no other one has taken (P32). */
 class ReturnTest {
   @SuppressWarnings("ImmutableEnumChecker") // Its method references have no state.
   enum Scene implements ScriptedScene {
@@ -16,7 +16,7 @@ class ReturnTest {
     LATE_REPORT(ReturnScenes::returnsAfterTheTimeOfGrace),
     FIRST_REPORT(ReturnScenes::firstReportMeetsAnUpgrade),
     REVOKED(ReturnScenes::certificateWasRevoked),
-    NO_HEIR(ReturnScenes::noHeirComesInTime),
+    NO_RECLAIMER(ReturnScenes::noReclaimerComesInTime),
     DELETED_VOLUME(ReturnScenes::volumeWasDeleted),
     DISMISSED(ReturnScenes::holdsUpAReader),
     NO_REPORT(ReturnScenes::neverReports),
@@ -28,7 +28,7 @@ class ReturnTest {
     RELEASED(ReturnScenes::releasedLockWasTaken),
     EARLY_LEADER(ReturnScenes::leaderIsNewBeforeTheEnd),
     LATE_LEADER(ReturnScenes::leaderIsNewAfterTheEnd),
-    TWO_HEIRS(ReturnScenes::heirExpiresBeforeItsClaim),
+    TWO_RECLAIMERS(ReturnScenes::reclaimerExpiresBeforeItsClaim),
     CLEARED(ReturnScenes::lockWasCleared),
     RESTORED(ReturnScenes::masterWasRestored),
     LOST_ANSWERS(ReturnScenes::answersWereLost),
@@ -67,7 +67,7 @@ class ReturnTest {
           Scene.NETWORK.catches(
               "ages in an outage",
               "metadata.server.sessions.Sessions",
-              "alone && session.tenure != 0",
+              "alone && session.reclaimRight != 0",
               "false"),
           Scene.LATE_REPORT.catches(
               "dismisses the silent",
@@ -87,11 +87,14 @@ class ReturnTest {
               "there.covers(item.holder(), item)",
               "there.has(item)"),
           Scene.MISSED_CLEAR.catches(
-              "takes any tenure", "fs.client.MasterSession", "user.onTenureEnded();", ""),
+              "takes any reclaim right",
+              "fs.client.MasterSession",
+              "user.onReclaimRightEnded();",
+              ""),
           Scene.READERS.catches(
               "recalls no names",
               "metadata.catalogue.Delegations",
-              "&& heir.getLate()",
+              "&& reclaimer.getLate()",
               "&& false"),
           Scene.TAKEN.catches(
               "forgets a grant",
@@ -125,25 +128,25 @@ class ReturnTest {
               "lockd.posix.LockUses",
               ": OptionalLong.empty()",
               ": OptionalLong.of(0)"),
-          Scene.TWO_HEIRS.catches(
-              "claims from an heir",
+          Scene.TWO_RECLAIMERS.catches(
+              "claims from a reclaiming session",
               "fs.locks.LockSession",
               "claim == 0 ? session : claim",
               "session"),
           Scene.CLEARED.catches(
-              "clear leaves an estate",
-              "metadata.catalogue.Estates",
+              "clear leaves a courtesy state",
+              "metadata.catalogue.CourtesyStates",
               "if (!order.getEnds() &&",
               "if ("),
           Scene.RESTORED.catches(
-              "restore keeps estates",
+              "restore keeps courtesy states",
               "metadata.catalogue.Restoring",
               "_ -> true",
               "_ -> false"),
           Scene.LOST_ANSWERS.catches(
               "inherits no answers",
-              "metadata.catalogue.Estates",
-              "Answers.copy(state, estate.getSession(), heir.getSession());",
+              "metadata.catalogue.CourtesyStates",
+              "Answers.copy(state, courtesyState.getSession(), reclaimer.getSession());",
               ""),
           Scene.REPLACED.catches(
               "change ends no delegation",
@@ -156,7 +159,10 @@ class ReturnTest {
               "if (late ||",
               "if ("),
           Scene.CHMOD.catches(
-              "hides a late chmod", "metadata.catalogue.DelegationOperations", "ofHeir ||", ""),
+              "hides a late chmod",
+              "metadata.catalogue.DelegationOperations",
+              "ofReclaimer ||",
+              ""),
           Scene.OPENED.catches(
               "overlooks an open",
               "metadata.server.names.Queries",
@@ -172,7 +178,7 @@ class ReturnTest {
           Scene.WRITTEN.catches(
               "removes newer bytes",
               "metadata.catalogue.SeenNames",
-              "absent || holder.getTenure() != 0",
+              "absent || holder.getReclaimRight() != 0",
               "false"));
 
   @ParameterizedTest

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
 import io.lockstep.storage.server.StorageReport;
-import io.lockstep.storage.server.disk.Upkeep;
+import io.lockstep.storage.server.disk.DiskMaintenance;
 import io.lockstep.storage.server.repair.Scrubber;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CreateVolume;
@@ -19,7 +19,8 @@ class ScrubCostTest {
   private static final int VERSIONS = 10;
 
   /** Reading the image takes over two minutes. */
-  private static final Upkeep SLOW = new Upkeep(TimeUnit.SECONDS.toNanos(5), 16 << 10, 0);
+  private static final DiskMaintenance SLOW =
+      new DiskMaintenance(TimeUnit.SECONDS.toNanos(5), 16 << 10, 0);
 
   private static VersionsCase withVersions() {
     VersionsCase image = new VersionsCase(1, Variants.production());

@@ -61,7 +61,7 @@ class SegmentRacesTest {
     return switch (mutant) {
       // Later levels empty segments only when a file's list of cuts is long.
       case DROPS_WITH_BYTES -> Variants.production().withFirstLevel(FeatureLevel.THIRD);
-      // A patient mount keeps its lease, so its truncation is not late.
+      // A hard mount keeps its lease, so its truncation is not late.
       case UNMARKED_LAYOUT, TAKES_OLD_TOKEN -> Variants.production().withCallTimeouts();
       default -> Variants.production();
     };
@@ -238,7 +238,7 @@ class SegmentRacesTest {
   }
 
   private void writeUnderALateLease() {
-    // A patient mount gives up no write.
+    // A hard mount gives up no write.
     run(
         Variants.production().withCallTimeouts(),
         () -> {

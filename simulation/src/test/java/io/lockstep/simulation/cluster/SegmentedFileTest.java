@@ -222,7 +222,7 @@ class SegmentedFileTest {
 
   @Test
   void truncationAtTheThirdLevelThatMeetsAnAbsentSetLeavesAShortFileThatWorks() {
-    // A patient mount would wait for the set.
+    // A hard mount would wait for the set.
     beginAnew(Variants.production().withCallTimeouts().withFirstLevel(FeatureLevel.THIRD));
     List<Segment> all = spread();
     StorageNode head = holder(it.first.stat().getSet());
@@ -271,7 +271,7 @@ class SegmentedFileTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void setThatIsAwayFailsOnlyItsRanges(boolean hangs) {
-    // A patient mount would wait for the set.
+    // A hard mount would wait for the set.
     beginAnew(Variants.production().withCallTimeouts());
     List<Segment> all = spread();
     List<StorageNode> needed =

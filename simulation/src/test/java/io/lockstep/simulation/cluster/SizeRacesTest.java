@@ -25,7 +25,7 @@ class SizeRacesTest {
 
   private static final String OLD = "the old content";
 
-  /** A patient mount gives up neither a lease nor a report. */
+  /** A hard mount gives up neither a lease nor a report. */
   private static final UnaryOperator<Variants> GIVING_UP = Variants::withCallTimeouts;
 
   private UnaryOperator<Variants> settings = UnaryOperator.identity();

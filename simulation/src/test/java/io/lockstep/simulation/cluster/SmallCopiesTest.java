@@ -223,7 +223,7 @@ class SmallCopiesTest {
         List.of(
             Patch.of(
                 "io.lockstep.storage.server.repair.SmallCopyRunner",
-                "!new Doubts(source).within(Range.ALL).isEmpty()",
+                "!new UnverifiedBlocks(source).within(Range.ALL).isEmpty()",
                 "false"),
             Patch.of(
                 "io.lockstep.storage.server.repair.RepairSteps", "state.getDoubted()", "false"))) {

@@ -219,7 +219,7 @@ class TrustedLeasesTest {
 
   /** It drops the lock only when its next session has claimed it in vain (P32). */
   @Test
-  void patientMountPausesUnderAFileLockOfWhichANewLockdHasNotHeard() {
+  void hardMountPausesUnderAFileLockOfWhichANewLockdHasNotHeard() {
     passOnUnreportedLock();
     assertThat(holder.isLeaseValid()).isFalse();
     Applications late = new Applications(cluster);
@@ -236,7 +236,7 @@ class TrustedLeasesTest {
 
   @Test
   void countingAnUnansweredReportOfLeasesIsCaught() {
-    // lockd waits for the report of a patient mount, or for the end of its session (P32).
+    // lockd waits for the report of a hard mount, or for the end of its session (P32).
     variants.withCallTimeouts();
     mutant = Request::hasReclaimLeases;
     assertThat(readUnderUnreportedLease()).isEqualTo("old");

@@ -119,7 +119,10 @@ class TurnStepsTest extends SharingCase {
   static Stream<Patch> slowerSessions() {
     return Stream.of(
         Patch.of(Mutations.class, "isLeasedResize(request) ?", "false ?"),
-        Patch.of("io.lockstep.replication.leases.WriteTurns", "lockedToWrite && changed", "false"));
+        Patch.of(
+            "io.lockstep.replication.leases.ReadModifyWriteDetector",
+            "lockedToWrite && changed",
+            "false"));
   }
 
   @ParameterizedTest

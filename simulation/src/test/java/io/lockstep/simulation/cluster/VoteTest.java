@@ -177,7 +177,7 @@ class VoteTest {
     assertCaught(
         Patch.of(
             "io.lockstep.storage.server.repair.RepairBegin",
-            "cutBlocks.maybeMendAsLast(agent, object(), source.sizeBytes());",
+            "partialBlocks.maybeMendAsLast(agent, object(), source.sizeBytes());",
             ""),
         () -> new VoteTest().settlingLeavesNoZerosBehindTheEndOfAMendedBlock());
   }
@@ -452,7 +452,7 @@ class VoteTest {
   @Test
   void learningChecksumsAfterTheVoteIsCaught() {
     assertCaught(
-        Patch.of(VOTE, "new Doubts(object).learn(range, sums);", ""),
+        Patch.of(VOTE, "new UnverifiedBlocks(object).learn(range, sums);", ""),
         () -> new VoteTest().damageDuringTheVoteDoesNotSpread());
   }
 

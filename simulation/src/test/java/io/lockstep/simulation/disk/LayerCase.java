@@ -25,11 +25,11 @@ import io.lockstep.storage.rows.RowStore;
 import io.lockstep.storage.rows.Sweep;
 import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Layers;
-import io.lockstep.storage.store.Loan;
 import io.lockstep.storage.store.ObjectAudit;
 import io.lockstep.storage.store.ObjectSync;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.ReplicaWalk;
+import io.lockstep.storage.store.SharedRange;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Payload;
 import java.io.IOException;
@@ -47,8 +47,9 @@ import java.util.UUID;
 
 /**
  * One seeded run of a few objects that share blocks on a simulated disk, beside a model. Syncs,
- * loans and sweeps are split into their steps, and other operations come between them, as on the
- * threads of a daemon. With half of the seeds, the objects are in two replicas, as for a clone.
+ * shared ranges and sweeps are split into their steps, and other operations come between them, as
+ * on the threads of a daemon. With half of the seeds, the objects are in two replicas, as for a
+ * clone.
  */
 final class LayerCase {
   private static final int BLOCK = Limits.BLOCK_BYTES;
@@ -86,9 +87,9 @@ final class LayerCase {
   private ReplicaDb db;
   private Layers layers;
   private ObjectTable table;
-  private Loan loan;
-  private Range lentRange;
-  private byte[] lent;
+  private SharedRange sharedRange;
+  private Range donatedRange;
+  private byte[] donated;
   private long numbers;
   private int shares;
 
@@ -130,7 +131,7 @@ final class LayerCase {
     return new Subject(sets.get((int) (numbers % sets.size())), numbers);
   }
 
-  /** How many loans were taken. */
+  /** How many shared ranges were taken. */
   int shares() {
     return shares;
   }
@@ -174,10 +175,10 @@ final class LayerCase {
       case 10 -> delete(subject);
       case 11, 12 -> sweep();
       default -> {
-        if (loan == null) {
-          lend(subject);
+        if (sharedRange == null) {
+          donate(subject);
         } else {
-          borrow(subject);
+          reuse(subject);
         }
       }
     }
@@ -311,35 +312,36 @@ final class LayerCase {
 
   // ---- sharing
 
-  private void lend(Subject subject) throws IOException, Outcome {
-    lent = subject.model.now();
+  private void donate(Subject subject) throws IOException, Outcome {
+    donated = subject.model.now();
     if (random.nextBoolean()) {
-      lentRange = new Range(0, lent.length);
-      loan = Loan.tryOpenWhole(layers, sync(subject));
+      donatedRange = new Range(0, donated.length);
+      sharedRange = SharedRange.tryOpenWhole(layers, sync(subject));
       return;
     }
     int from = random.nextInt(3) == 0 ? offset() / BLOCK * BLOCK : 0;
-    int to = random.nextInt(3) == 0 ? offset() / BLOCK * BLOCK : lent.length;
-    lentRange = new Range(from, Math.min(to, lent.length));
-    if (!lentRange.isEmpty()) {
-      loan = Loan.tryOpen(layers, sync(subject), lentRange);
+    int to = random.nextInt(3) == 0 ? offset() / BLOCK * BLOCK : donated.length;
+    donatedRange = new Range(from, Math.min(to, donated.length));
+    if (!donatedRange.isEmpty()) {
+      sharedRange = SharedRange.tryOpen(layers, sync(subject), donatedRange);
     }
   }
 
-  private void borrow(Subject subject) throws IOException, Outcome {
-    truncate(subject, lent.length);
+  private void reuse(Subject subject) throws IOException, Outcome {
+    truncate(subject, donated.length);
     StoredObject object = sync(subject);
     mark(object, marks(object, false, Copy.HALF));
-    int from = (int) lentRange.offset();
-    System.arraycopy(lent, from, subject.model.next(lent.length), from, (int) lentRange.length());
-    boolean given = loan.tryGiveTo(object);
+    int from = (int) donatedRange.offset();
+    System.arraycopy(
+        donated, from, subject.model.next(donated.length), from, (int) donatedRange.length());
+    boolean given = sharedRange.tryGiveTo(object);
     shares += given ? 1 : 0;
-    loan.close();
-    for (Range rest : given ? loan.rest() : List.of(lentRange)) {
-      ByteBuffer bytes = ByteBuffer.wrap(lent, (int) rest.offset(), (int) rest.length());
+    sharedRange.close();
+    for (Range rest : given ? sharedRange.rest() : List.of(donatedRange)) {
+      ByteBuffer bytes = ByteBuffer.wrap(donated, (int) rest.offset(), (int) rest.length());
       object.write(rest.offset(), new ByteBuffer[] {bytes});
     }
-    loan = null;
+    sharedRange = null;
     settle(subject);
     subject.model.onDurable(subject.model.now());
   }
@@ -488,7 +490,7 @@ final class LayerCase {
   }
 
   private void recover() throws IOException, Outcome {
-    loan = null;
+    sharedRange = null;
     relocating = null;
     restart();
     List<String> once = everything();
@@ -528,8 +530,8 @@ final class LayerCase {
 
   /** With one object left, no block is in two layers. With none, no layer or map is left. */
   private void checkSpaceReturns() throws IOException, Outcome {
-    if (loan != null) {
-      loan.close();
+    if (sharedRange != null) {
+      sharedRange.close();
     }
     while (relocating != null) {
       advanceRelocation();

@@ -51,7 +51,7 @@ class LayersFuzzTest {
         crashes++;
       }
     }
-    System.out.printf("%d seeds: %d points of a crash, %d loans%n", SEEDS, crashes, shares);
+    System.out.printf("%d seeds: %d points of a crash, %d shared ranges%n", SEEDS, crashes, shares);
     assertThat(crashes).isGreaterThan(100 * SEEDS);
     assertThat(shares).isGreaterThan(crashes);
   }
@@ -64,9 +64,12 @@ class LayersFuzzTest {
     assertThat(shares).isGreaterThan(QUICK_SEEDS);
   }
 
-  /** One crash interrupts a loan to another replica, and a later one the borrower's deletion. */
+  /**
+   * One crash interrupts a shared range to another replica, and a later one the recipient's
+   * deletion.
+   */
   @Test
-  void mapOfABorrowerWithoutLinksIsDeleted() {
+  void mapOfARecipientWithoutLinksIsDeleted() {
     for (int after = 55; after < 75; after++) {
       assertThat(run(12, after, rules(12))).isTrue();
     }
@@ -103,7 +106,7 @@ class LayersFuzzTest {
     return List.of(
         new Mutant(7) {
           @Override
-          public boolean storesSumsBeforeLending() {
+          public boolean storesSumsBeforeDonating() {
             return false;
           }
         },
@@ -115,7 +118,7 @@ class LayersFuzzTest {
         },
         new Mutant(43) {
           @Override
-          protected boolean sparesRowsOfHeirs() {
+          protected boolean sparesRowsOfDependents() {
             return false;
           }
         },
@@ -145,7 +148,7 @@ class LayersFuzzTest {
         },
         new Mutant(1) {
           @Override
-          public boolean waitsForLoans() {
+          public boolean waitsForSharedRanges() {
             return false;
           }
         },

@@ -17,8 +17,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Moves blocks beside writes, loans, sweeps, full disks and crashes (I12). {@code -Dlayers.seeds=N}
- * runs N times as many seeds.
+ * Moves blocks beside writes, shared ranges, sweeps, full disks and crashes (I12). {@code
+ * -Dlayers.seeds=N} runs N times as many seeds.
  */
 @Timeout(1_800)
 class RelocationFuzzTest {

@@ -72,11 +72,11 @@ public sealed interface HealEffect {
   record Share(long inode, long task, Range range) implements HealEffect {}
 
   /**
-   * Shares blocks with local relatives, as the object does at the source: {@code onBorrowed}.
+   * Shares blocks with local relatives, as the object does at the source: {@code onReused}.
    *
    * @param hasKin whether it has relatives in other replicas
    */
-  record Borrow(long inode, long task, int member, long firstBlock, int blocks, boolean hasKin)
+  record Reuse(long inode, long task, int member, long firstBlock, int blocks, boolean hasKin)
       implements HealEffect {
     /** 64 MiB. */
     public static final int BLOCKS_MAX = 16_384;

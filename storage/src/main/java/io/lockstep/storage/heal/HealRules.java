@@ -81,7 +81,10 @@ public class HealRules {
     return true;
   }
 
-  /** P2: whether a sync or loan leaves pending marks about copies that may lack synced bytes. */
+  /**
+   * P2: whether a sync or shared range leaves pending marks about copies that may lack synced
+   * bytes.
+   */
   public boolean notesMissedSyncs() {
     return true;
   }
@@ -97,7 +100,7 @@ public class HealRules {
   }
 
   /** Whether a healed object shares blocks with its relatives, as it does at the source. */
-  public boolean borrowsFromRelatives() {
+  public boolean reusesFromRelatives() {
     return true;
   }
 

@@ -39,9 +39,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A comparison of all objects goes on where the last one was interrupted. What this member has
  * missed of the earlier objects since then is marked, as with a replica that was whole.
  *
- * <p>The objects of a family are repaired one after another, so that each can borrow the blocks
- * that it shares with those before it. In a comparison of all objects, the same holds for an image
- * and its clones, which other healers of the daemon repair.
+ * <p>The objects of a family are repaired one after another, so that each can reuse the blocks that
+ * it shares with those before it. In a comparison of all objects, the same holds for an image and
+ * its clones, which other healers of the daemon repair.
  *
  * <p>If only a few objects are left, and a bad copy has failed each of them again and again, the
  * next sweep gives up on them (I14).
@@ -49,7 +49,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the control agent.
  */
 public final class Healer {
-  /** Limit of objects that are repaired at the same time, beside one {@link Wave}. */
+  /** Limit of objects that are repaired at the same time, beside one {@link RepairBatch}. */
   public static final int PARALLEL_MAX = 4;
 
   /** Above every inode: all objects were compared. */
@@ -112,7 +112,7 @@ public final class Healer {
     }
 
     boolean isSmall() {
-      return eldest == 0 && sizeBytes <= Wave.OBJECT_BYTES_MAX;
+      return eldest == 0 && sizeBytes <= RepairBatch.OBJECT_BYTES_MAX;
     }
   }
 
@@ -154,7 +154,7 @@ public final class Healer {
 
   private final TreeMap<Long, Item> window = new TreeMap<>();
   private final ArrayDeque<Map.Entry<Long, Item>> waiting = new ArrayDeque<>();
-  private final Wave wave = new Wave();
+  private final RepairBatch wave = new RepairBatch();
   private final Map<Long, ObjectRepair> repairs = new HashMap<>();
 
   /** The {@link Item#eldest} of each running task that has one. */
@@ -323,10 +323,13 @@ public final class Healer {
     return repair == null ? List.of() : onStep(repair, repair.onCompared(code, source, local));
   }
 
-  /** {@code equal} are the blocks of the loan that need no comparison, from its first one on. */
-  public List<HealEffect> onBorrowed(long task, ErrorCode code, BitSet equal) {
+  /**
+   * {@code equal} are the blocks of the shared range that need no comparison, from its first one
+   * on.
+   */
+  public List<HealEffect> onReused(long task, ErrorCode code, BitSet equal) {
     ObjectRepair repair = repairs.get(task);
-    return repair == null ? List.of() : onStep(repair, repair.onBorrowed(code, equal));
+    return repair == null ? List.of() : onStep(repair, repair.onReused(code, equal));
   }
 
   public List<HealEffect> onDone(long task, ErrorCode code) {
@@ -493,13 +496,13 @@ public final class Healer {
       families.put(task, item.eldest);
       // The bad copy may be that of a relative.
       if (item.eldest != inode && last.strikes() == 0) {
-        repair.borrowFirst();
+        repair.reuseFirst();
       }
     }
     if (listsAll || last.comparesAll()) {
       repair.compareAll();
       if (item.kin != 0 && last.strikes() == 0) {
-        repair.borrowFromKin();
+        repair.reuseFromKin();
       }
     }
     if (listsAll && item.kin != 0) {

@@ -57,7 +57,7 @@ final class ObjectRepair {
     /** Shares the blocks of one range with a local source. */
     SHARE,
     /** Shares the blocks of one range with local relatives. */
-    BORROW,
+    REUSE,
     /** Compares one range. */
     COMPARE,
     /** Copies the differing parts of the range. */
@@ -101,16 +101,19 @@ final class ObjectRepair {
   private int blocksAsked;
   private boolean whole;
   private boolean sharing;
-  private boolean borrows;
+  private boolean reuses;
   private boolean hasKin;
 
-  /** The blocks before this offset were borrowed. */
-  private long borrowed;
+  /** The blocks before this offset were reused. */
+  private long reused;
 
-  /** Those of the last loan that need no comparison (P40). Bit 0 is block {@link #loanBlock}. */
+  /**
+   * Those of the last shared range that need no comparison (P40). Bit 0 is block {@link
+   * #sharedRangeBlock}.
+   */
   private BitSet proven = new BitSet();
 
-  private long loanBlock;
+  private long sharedRangeBlock;
 
   /** False if the object is deleted or missing. */
   private boolean endsWhole = true;
@@ -171,13 +174,13 @@ final class ObjectRepair {
   }
 
   /** The object shares blocks at the source, with relatives that were healed before. */
-  void borrowFirst() {
-    borrows = true;
+  void reuseFirst() {
+    reuses = true;
   }
 
   /** The same, also with those of other replicas. */
-  void borrowFromKin() {
-    borrows = true;
+  void reuseFromKin() {
+    reuses = true;
     hasKin = true;
   }
 
@@ -302,8 +305,8 @@ final class ObjectRepair {
   }
 
   /** {@code equal} are the blocks that are known to equal the source now, from the first on. */
-  @Nullable HealEffect onBorrowed(ErrorCode code, BitSet equal) {
-    Check.that(state == State.BORROW, "blocks of object %x were borrowed in %s", inode, state);
+  @Nullable HealEffect onReused(ErrorCode code, BitSet equal) {
+    Check.that(state == State.REUSE, "blocks of object %x were borrowed in %s", inode, state);
     proven = equal;
     return onDone(code);
   }
@@ -312,7 +315,7 @@ final class ObjectRepair {
   @Nullable HealEffect onDone(ErrorCode code) {
     return switch (state) {
       case BEGIN -> onBegun(code, Regions.ALL);
-      case BORROW, COPY -> code.isOk() ? copyOrCompare() : nextSource(code);
+      case REUSE, COPY -> code.isOk() ? copyOrCompare() : nextSource(code);
       case SYNC, DELETE, GIVE_UP -> code.isOk() ? beginClearing() : fail(code);
       case CLEAR_PENDING -> code.isOk() ? clearNext() : fail(code);
       case FINISH -> code.isOk() ? end() : fail(code);
@@ -365,42 +368,42 @@ final class ObjectRepair {
       state = State.SHARE;
       return new Share(inode, task, new Range(offset, Math.min(end, offset + SHARE_BYTES_MAX)));
     }
-    if (offset < borrowed && proven.get(indexInLoan())) {
-      RareBranch.HEAL_SKIPS_BORROWED_BLOCKS.reach();
-      offset = (loanBlock + proven.nextClearBit(indexInLoan())) * Limits.BLOCK_BYTES;
+    if (offset < reused && proven.get(indexInSharedRange())) {
+      RareBranch.HEAL_SKIPS_REUSED_BLOCKS.reach();
+      offset = (sharedRangeBlock + proven.nextClearBit(indexInSharedRange())) * Limits.BLOCK_BYTES;
     }
     Range region = scope.next(offset);
     offset = Math.max(offset, region == null ? end : region.offset());
     if (offset < end) {
-      return borrowOrCompare((region.end() - offset) / Limits.BLOCK_BYTES);
+      return reuseOrCompare((region.end() - offset) / Limits.BLOCK_BYTES);
     }
     state = State.SYNC;
     return new SyncLocal(inode, task);
   }
 
-  private HealEffect borrowOrCompare(long blocksInRegion) {
-    // Borrowed blocks may be wrong until they are compared, and such a copy may be kept as it is.
-    if (borrows && !missedNothing() && offset >= borrowed) {
-      RareBranch.HEAL_BORROWS_BLOCKS.reach();
-      state = State.BORROW;
-      int blocks = (int) Math.min(HealEffect.Borrow.BLOCKS_MAX, blocksInRegion);
-      borrowed = offset + (long) blocks * Limits.BLOCK_BYTES;
-      loanBlock = offset / Limits.BLOCK_BYTES;
+  private HealEffect reuseOrCompare(long blocksInRegion) {
+    // Reused blocks may be wrong until they are compared, and such a copy may be kept as it is.
+    if (reuses && !missedNothing() && offset >= reused) {
+      RareBranch.HEAL_REUSES_BLOCKS.reach();
+      state = State.REUSE;
+      int blocks = (int) Math.min(HealEffect.Reuse.BLOCKS_MAX, blocksInRegion);
+      reused = offset + (long) blocks * Limits.BLOCK_BYTES;
+      sharedRangeBlock = offset / Limits.BLOCK_BYTES;
       proven = new BitSet();
-      return new HealEffect.Borrow(inode, task, member(), loanBlock, blocks, hasKin);
+      return new HealEffect.Reuse(inode, task, member(), sharedRangeBlock, blocks, hasKin);
     }
     state = State.COMPARE;
     blocksAsked = (int) Math.min(COMPARE_BLOCKS, blocksInRegion);
-    if (offset < borrowed) {
-      int next = proven.nextSetBit(indexInLoan());
-      long end = next < 0 ? borrowed : (loanBlock + next) * Limits.BLOCK_BYTES;
+    if (offset < reused) {
+      int next = proven.nextSetBit(indexInSharedRange());
+      long end = next < 0 ? reused : (sharedRangeBlock + next) * Limits.BLOCK_BYTES;
       blocksAsked = (int) Math.min(blocksAsked, (end - offset) / Limits.BLOCK_BYTES);
     }
     return new Compare(inode, task, member(), offset, blocksAsked);
   }
 
-  private int indexInLoan() {
-    return (int) (offset / Limits.BLOCK_BYTES - loanBlock);
+  private int indexInSharedRange() {
+    return (int) (offset / Limits.BLOCK_BYTES - sharedRangeBlock);
   }
 
   private @Nullable HealEffect beginClearing() {
@@ -427,7 +430,7 @@ final class ObjectRepair {
       return fail(code);
     }
     differing.clear();
-    borrowed = 0;
+    reused = 0;
     offset = range.offset();
     state = State.STAT;
     return start();

@@ -24,7 +24,7 @@ public record Repair(Kind kind, long task, long epoch, Token seal) {
   public enum Step {
     /** Takes the copy, and marks it as half repaired. */
     BEGIN,
-    /** Compares, writes, borrows or syncs bytes. */
+    /** Compares, writes, reuses or syncs bytes. */
     WORK,
     /** Declares the copy equal to its source. */
     FINISH,
@@ -38,8 +38,8 @@ public record Repair(Kind kind, long task, long epoch, Token seal) {
     DELETE,
     /** Puts aside what the source has deleted and forgotten. */
     DISCARD,
-    /** Lends blocks to a relative that is being healed. */
-    LEND
+    /** Donates blocks to a relative that is being healed. */
+    DONATE
   }
 
   public boolean isHeal() {

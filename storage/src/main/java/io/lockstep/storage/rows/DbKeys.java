@@ -27,7 +27,7 @@ import java.util.List;
  * 'N' u64 zero                                     u64: the last series of layer numbers
  * 'N' u64 one                                      u64: the last series of row versions
  * 'T' u64 set  u64 inode                           the 'T' key of its origin (SharedRows)
- * 'U' origin  u64 set  u64 inode                   the object is an heir: the index of 'T'
+ * 'U' origin  u64 set  u64 inode                   the object is a dependent: the index of 'T'
  * 'X' u64 set  u64 inode  u8 kind  u32 group       which versions of 'S' or 'B' it has (RowPage)
  * 'V' u64 version  u32 group                       a version of a row 'S' or 'B'
  * 'G' origin  u64 number  u8 kind  u32 group       versions that an object has dropped (RowPage)
@@ -56,7 +56,7 @@ public final class DbKeys {
   public static final byte FAMILY = 'F';
   public static final byte SERIES = 'N';
   static final byte ORIGIN = 'T';
-  static final byte HEIR = 'U';
+  static final byte DEPENDENT = 'U';
   static final byte PAGE = 'X';
   static final byte VERSION = 'V';
   static final byte DROPPED = 'G';
@@ -151,12 +151,12 @@ public final class DbKeys {
     return ByteBuffer.allocate(25).put(ofObject(DROPPED, origin)).putLong(number).array();
   }
 
-  static byte[] ofHeir(ObjectKey origin, ObjectKey heir) {
-    ByteBuffer key = ByteBuffer.allocate(33).put(ofObject(HEIR, origin));
-    return key.putLong(heir.set()).putLong(heir.inode()).array();
+  static byte[] ofDependent(ObjectKey origin, ObjectKey dependent) {
+    ByteBuffer key = ByteBuffer.allocate(33).put(ofObject(DEPENDENT, origin));
+    return key.putLong(dependent.set()).putLong(dependent.inode()).array();
   }
 
-  static ObjectKey heir(byte[] key) {
+  static ObjectKey dependent(byte[] key) {
     return new ObjectKey(ByteBuffer.wrap(key).getLong(17), ByteBuffer.wrap(key).getLong(25));
   }
 

@@ -44,18 +44,18 @@ public class LayerRules {
     return InlineLimits.PRODUCTION;
   }
 
-  /** Whether a lender stores its newest checksums before it lends their rows. */
-  public boolean storesSumsBeforeLending() {
+  /** Whether a donor stores its newest checksums before it donates their rows. */
+  public boolean storesSumsBeforeDonating() {
     return true;
   }
 
-  /** Whether a lender stops overwriting the rows that it has lent. */
+  /** Whether a donor stops overwriting the rows that it has donated. */
   protected boolean freezesRows() {
     return true;
   }
 
-  /** Whether a sweep keeps the rows that a borrower still names. */
-  protected boolean sparesRowsOfHeirs() {
+  /** Whether a sweep keeps the rows that a recipient still names. */
+  protected boolean sparesRowsOfDependents() {
     return true;
   }
 
@@ -110,7 +110,7 @@ public class LayerRules {
   }
 
   /** Whether a sweep waits for blocks that are on their way from one map to another. */
-  public boolean waitsForLoans() {
+  public boolean waitsForSharedRanges() {
     return true;
   }
 

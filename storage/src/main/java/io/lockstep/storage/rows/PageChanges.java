@@ -54,7 +54,7 @@ final class PageChanges {
     }
     if (emptied && !object.equals(origin) && hasOnly(byPage.keySet())) {
       batch.delete(DbKeys.ofObject(DbKeys.ORIGIN, object));
-      batch.delete(DbKeys.ofHeir(origin, object));
+      batch.delete(DbKeys.ofDependent(origin, object));
     }
     return anyDropped;
   }

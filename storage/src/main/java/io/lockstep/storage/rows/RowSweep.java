@@ -5,9 +5,9 @@ import java.util.List;
 
 /**
  * Deletes the {@link SharedRows shared rows} that an object has dropped, unless another one names
- * them. A dropped version enters a page only by a loan, so one that is in no page and in no loan is
- * unused for ever (I12). The notes of dropped versions are stored, so a new run goes on with the
- * rest.
+ * them. A dropped version enters a page only by a shared range, so one that is in no page and in no
+ * shared range is unused for ever (I12). The notes of dropped versions are stored, so a new run
+ * goes on with the rest.
  *
  * <p>Confined to one thread at a time.
  */
@@ -53,20 +53,21 @@ public final class RowSweep implements Sweep {
     return notes.size() < NOTES_PER_STEP;
   }
 
-  /** Returns false if a loan is in the way. */
+  /** Returns false if a shared range is in the way. */
   private boolean trySweep(byte[] note) throws IOException {
     ObjectKey origin = DbKeys.object(note);
     PageId id = PageId.atEndOf(note);
     RowPage unused = RowPage.decode(rows.stored().get(note));
-    rows.loans().watch(origin);
+    rows.sharedRanges().watch(origin);
     spare(unused, rows.page(origin, id));
-    byte[] end = DbKeys.behindObject(DbKeys.HEIR, origin);
-    for (byte[] heir : rows.keys(DbKeys.ofObject(DbKeys.HEIR, origin), end, Integer.MAX_VALUE)) {
-      if (!unused.isEmpty() && rules.sparesRowsOfHeirs()) {
-        spare(unused, rows.page(DbKeys.heir(heir), id));
+    byte[] end = DbKeys.behindObject(DbKeys.DEPENDENT, origin);
+    for (byte[] dependent :
+        rows.keys(DbKeys.ofObject(DbKeys.DEPENDENT, origin), end, Integer.MAX_VALUE)) {
+      if (!unused.isEmpty() && rules.sparesRowsOfDependents()) {
+        spare(unused, rows.page(DbKeys.dependent(dependent), id));
       }
     }
-    if (!rows.loans().wasQuiet(origin) && rules.waitsForLoans()) {
+    if (!rows.sharedRanges().wasQuiet(origin) && rules.waitsForSharedRanges()) {
       return false;
     }
     // This needs no sync: a crash that brings back an older page also undoes all later batches.

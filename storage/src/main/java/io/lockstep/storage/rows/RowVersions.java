@@ -17,7 +17,7 @@ final class RowVersions {
   private static final int SERIES_SHIFT = 40;
 
   private final RowStore stored;
-  private final Loans<ObjectKey> loans = new Loans<>();
+  private final OpenSharedRanges<ObjectKey> sharedRanges = new OpenSharedRanges<>();
 
   /** The last number that this run has used; 0 = none. The upper bits count the runs. */
   private final AtomicLong numbered = new AtomicLong();
@@ -30,8 +30,8 @@ final class RowVersions {
     return stored;
   }
 
-  Loans<ObjectKey> loans() {
-    return loans;
+  OpenSharedRanges<ObjectKey> sharedRanges() {
+    return sharedRanges;
   }
 
   /** Null if the object has its rows under their ordinary keys. */

@@ -14,13 +14,13 @@ import org.jspecify.annotations.Nullable;
  * share its blocks (I12). Callers use the ordinary keys, and each object seems to have its own
  * rows.
  *
- * <p>An object that has lent or borrowed rows finds them through {@link RowPage pages}, two for
+ * <p>An object that has donated or reused rows finds them through {@link RowPage pages}, two for
  * each 256 MiB. A copy gets only the pages. A shared row never changes: the writer stores a new
  * version, and leaves the former one to a {@link RowSweep}.
  *
- * <p>The first lender is the <i>origin</i>, and all borrowers are its <i>heirs</i>, in any replica.
- * Its rows stay under their ordinary keys. So it stays recorded as an origin for ever: else a
- * repeated deletion, or a new replica with the same object, would change them.
+ * <p>The first donor is the <i>origin</i>, and all recipients are its <i>dependents</i>, in any
+ * replica. Its rows stay under their ordinary keys. So it stays recorded as an origin for ever:
+ * else a repeated deletion, or a new replica with the same object, would change them.
  *
  * <p>A range of keys must not span the checksums or maps of several objects.
  *
@@ -34,8 +34,8 @@ public final class SharedRows implements RowStore {
    */
   private static final int PAGES_PER_SEEK = 16;
 
-  /** The pages of a lender. Their rows stay until {@link #endLoan}. Immutable. */
-  public record Lent(ObjectKey origin, Map<PageId, byte[]> pages) {
+  /** The pages of a donor. Their rows stay until {@link #endSharedRange}. Immutable. */
+  public record Donated(ObjectKey origin, Map<PageId, byte[]> pages) {
     public long sizeBytes() {
       return pages.values().stream().mapToLong(page -> page.length).sum();
     }
@@ -45,7 +45,7 @@ public final class SharedRows implements RowStore {
   private static final class Deferring implements Batch {
     final Batch direct;
     final Map<ObjectKey, List<RowChange>> changes = new LinkedHashMap<>();
-    final Map<ObjectKey, Lent> borrowed = new LinkedHashMap<>();
+    final Map<ObjectKey, Donated> reused = new LinkedHashMap<>();
 
     Deferring(Batch direct) {
       this.direct = direct;
@@ -123,7 +123,7 @@ public final class SharedRows implements RowStore {
             new PageChanges(versions, each.getKey(), origin, all.direct).apply(each.getValue());
       }
     }
-    all.borrowed.forEach((object, lent) -> putPages(object, lent, all.direct));
+    all.reused.forEach((object, donated) -> putPages(object, donated, all.direct));
     stored.write(all.direct, sync);
     if (dropped) {
       whenDropped.run();
@@ -173,18 +173,18 @@ public final class SharedRows implements RowStore {
 
   // ---- sharing
 
-  /** Lends all rows of an object. No batch with changes of them may be open. */
-  public Lent lend(ObjectKey lender, LayerRules rules) throws IOException {
-    ObjectKey origin = versions.origin(lender);
-    Lent lent = new Lent(origin == null ? lender : origin, new LinkedHashMap<>());
+  /** Donates all rows of an object. No batch with changes of them may be open. */
+  public Donated donate(ObjectKey donor, LayerRules rules) throws IOException {
+    ObjectKey origin = versions.origin(donor);
+    Donated donated = new Donated(origin == null ? donor : origin, new LinkedHashMap<>());
     try (Batch batch = stored.newBatch()) {
       for (byte kind : KINDS) {
         if (origin == null) {
-          addOriginalPages(lender, kind, lent.pages());
+          addOriginalPages(donor, kind, donated.pages());
           continue;
         }
         versions.scanPages(
-            lender,
+            donor,
             kind,
             0,
             Integer.MAX_VALUE,
@@ -195,17 +195,17 @@ public final class SharedRows implements RowStore {
               if (!Arrays.equals(frozen, value) && rules.freezesRows()) {
                 batch.put(key, frozen);
               }
-              lent.pages().put(PageId.atEndOf(key), frozen);
+              donated.pages().put(PageId.atEndOf(key), frozen);
               return true;
             });
       }
       if (origin == null) {
-        putPages(lender, lent, batch);
+        putPages(donor, donated, batch);
       }
       stored.write(batch, false);
     }
-    versions.loans().begin(lent.origin());
-    return lent;
+    versions.sharedRanges().begin(donated.origin());
+    return donated;
   }
 
   private void addOriginalPages(ObjectKey origin, byte kind, Map<PageId, byte[]> pages)
@@ -222,28 +222,28 @@ public final class SharedRows implements RowStore {
     }
   }
 
-  /** An origin cannot become the heir of another one. */
-  public boolean mayBorrow(ObjectKey borrower, Lent lent) throws IOException {
-    return borrower.equals(lent.origin()) || !borrower.equals(versions.origin(borrower));
+  /** An origin cannot become the dependent of another one. */
+  public boolean mayReuse(ObjectKey recipient, Donated donated) throws IOException {
+    return recipient.equals(donated.origin()) || !recipient.equals(versions.origin(recipient));
   }
 
-  /** Has the batch replace all rows of the borrower, after its other changes. */
-  public void borrow(ObjectKey borrower, Lent lent, Batch batch) {
-    removeAll(borrower, batch);
-    ((Deferring) batch).borrowed.put(borrower, lent);
+  /** Has the batch replace all rows of the recipient, after its other changes. */
+  public void reuse(ObjectKey recipient, Donated donated, Batch batch) {
+    removeAll(recipient, batch);
+    ((Deferring) batch).reused.put(recipient, donated);
   }
 
-  public void endLoan(Lent lent) {
-    versions.loans().end(lent.origin());
+  public void endSharedRange(Donated donated) {
+    versions.sharedRanges().end(donated.origin());
   }
 
-  private static void putPages(ObjectKey object, Lent lent, Batch batch) {
-    byte[] origin = DbKeys.ofObject(DbKeys.ORIGIN, lent.origin());
+  private static void putPages(ObjectKey object, Donated donated, Batch batch) {
+    byte[] origin = DbKeys.ofObject(DbKeys.ORIGIN, donated.origin());
     batch.put(DbKeys.ofObject(DbKeys.ORIGIN, object), Checksummed.seal(origin));
-    if (!object.equals(lent.origin())) {
-      batch.put(DbKeys.ofHeir(lent.origin(), object), new byte[0]);
+    if (!object.equals(donated.origin())) {
+      batch.put(DbKeys.ofDependent(donated.origin(), object), new byte[0]);
     }
-    lent.pages().forEach((id, page) -> batch.put(id.key(object), page));
+    donated.pages().forEach((id, page) -> batch.put(id.key(object), page));
   }
 
   private static void removeAll(ObjectKey object, Batch batch) {
@@ -254,7 +254,7 @@ public final class SharedRows implements RowStore {
 
   /**
    * Removes the checksums and maps of a replica: shared ones at once, and the others with the
-   * batch. Heirs in other replicas keep theirs.
+   * batch. Dependents in other replicas keep theirs.
    */
   void removeSet(long set, Batch batch) throws IOException {
     byte[] end = DbKeys.behindSet(DbKeys.ORIGIN, set);

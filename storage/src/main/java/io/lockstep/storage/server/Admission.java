@@ -4,7 +4,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.RequestOperation;
-import io.lockstep.storage.server.replicas.ConfigKeeper;
+import io.lockstep.storage.server.replicas.AdoptedConfigs;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Responder;
@@ -25,10 +25,10 @@ final class Admission {
   private static final long READ_WAIT_NS = TimeUnit.SECONDS.toNanos(1);
 
   private final DaemonContext context;
-  private final ConfigKeeper configs;
+  private final AdoptedConfigs configs;
   private final RequestDispatch dispatch;
 
-  Admission(DaemonContext context, ConfigKeeper configs, RequestDispatch dispatch) {
+  Admission(DaemonContext context, AdoptedConfigs configs, RequestDispatch dispatch) {
     this.context = context;
     this.configs = configs;
     this.dispatch = dispatch;

@@ -7,7 +7,7 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.repair.HealPacer;
 import io.lockstep.storage.server.repair.HealRunner;
-import io.lockstep.storage.server.replicas.ConfigKeeper;
+import io.lockstep.storage.server.replicas.AdoptedConfigs;
 import io.lockstep.storage.server.replicas.MasterLink;
 import io.lockstep.storage.server.replicas.TallyReports;
 import java.util.HashMap;
@@ -22,9 +22,9 @@ final class Heals {
   private final DaemonContext context;
   private final MasterLink master;
   private final TallyReports tallies;
-  private final ConfigKeeper configs;
+  private final AdoptedConfigs configs;
   private final Listings listings;
-  private final ReplicaKeeper replicas;
+  private final ReplicaLifecycle replicas;
   private final HealPacer pacer;
   private final Map<Long, HealRunner> heals = new HashMap<>();
 
@@ -32,9 +32,9 @@ final class Heals {
       DaemonContext context,
       MasterLink master,
       TallyReports tallies,
-      ConfigKeeper configs,
+      AdoptedConfigs configs,
       Listings listings,
-      ReplicaKeeper replicas) {
+      ReplicaLifecycle replicas) {
     this.context = context;
     this.master = master;
     this.tallies = tallies;

@@ -7,8 +7,8 @@ import io.lockstep.storage.registry.ReplicaRecord;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.repair.HealRunner;
-import io.lockstep.storage.server.replicas.Census;
-import io.lockstep.storage.server.replicas.StampKeeper;
+import io.lockstep.storage.server.replicas.ReplicaCensus;
+import io.lockstep.storage.server.replicas.StampRecorder;
 import io.lockstep.storage.store.LinkedLayers;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ListActivityReply;
@@ -25,10 +25,10 @@ final class ReplicaRows {
   /** Called on the control agent. */
   static List<ReplicaRow> of(
       DaemonContext context,
-      ReplicaKeeper replicas,
+      ReplicaLifecycle replicas,
       Map<Long, HealRunner> heals,
-      Census census,
-      StampKeeper stamps) {
+      ReplicaCensus census,
+      StampRecorder stamps) {
     List<ReplicaRow> rows = new ArrayList<>();
     for (ReplicaRecord record : replicas.records()) {
       ReplicaRow.Builder row =

@@ -322,17 +322,17 @@ final class BlockMap {
   }
 
   /**
-   * Has the batch store the header of a map that takes all groups of a lender. Nothing is unstored.
+   * Has the batch store the header of a map that takes all groups of a donor. Nothing is unstored.
    */
-  void takeBase(Header lender, DbBatch batch) {
+  void takeBase(Header donor, DbBatch batch) {
     header =
         new Header(
             header.family(),
             head(),
             header.frozen(),
-            lender.base(),
-            lender.baseBlocks(),
-            lender.sizeBytes());
+            donor.base(),
+            donor.baseBlocks(),
+            donor.sizeBytes());
     Changes changes = new Changes();
     changes.header = header;
     write(changes, batch.rows());

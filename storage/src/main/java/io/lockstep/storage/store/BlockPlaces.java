@@ -102,7 +102,7 @@ public final class BlockPlaces {
       return new Frozen(
           map.family(),
           runs.stream().filter(run -> run.layer() != map.head()).toList(),
-          new Doubts(object).within(range).stream().map(Range::blocks).toList(),
+          new UnverifiedBlocks(object).within(range).stream().map(Range::blocks).toList(),
           reached < to ? reached * BLOCK : Long.MAX_VALUE);
     } catch (IOException e) {
       throw failure(e);
@@ -119,7 +119,7 @@ public final class BlockPlaces {
     try {
       for (Range whole : ranges) {
         Range range = whole.narrowedTo(0, sizeBytes);
-        new Doubts(object).within(range).forEach(doubted -> blocks.add(doubted.blocks()));
+        new UnverifiedBlocks(object).within(range).forEach(doubted -> blocks.add(doubted.blocks()));
         for (long at = range.offset(); at < range.end(); seeks++) {
           if (seeks >= SEEKS_MAX || holeBytes >= HOLE_BYTES_MAX) {
             return new Filled(blocks, at);
@@ -153,9 +153,9 @@ public final class BlockPlaces {
     BlockSums sums = object.sums();
     for (long at = hole.offset(); at < hole.end(); ) {
       long end = Math.min(hole.end(), at - at % GROUP_BYTES + GROUP_BYTES);
-      boolean sound = sums.groupHasOnly(at / BLOCK, HealLoan.SUM_OF_ZEROS);
+      boolean sound = sums.groupHasOnly(at / BLOCK, HealSharedBlocks.SUM_OF_ZEROS);
       for (; !sound && at < end; at += BLOCK) {
-        if (sums.isKnown(at / BLOCK) && sums.sum(at / BLOCK) != HealLoan.SUM_OF_ZEROS) {
+        if (sums.isKnown(at / BLOCK) && sums.sum(at / BLOCK) != HealSharedBlocks.SUM_OF_ZEROS) {
           blocks.add(new Range(at, at + BLOCK));
         }
       }

@@ -26,7 +26,7 @@ import java.util.function.IntConsumer;
  * <p>While the object is written, the checksums are kept in memory. They are stored after the data
  * is durable, in the batch that clears the dirty mark, in groups of 256 blocks. Stored checksums of
  * the regions that an earlier run left marked may be older than the data. They refuse no block, and
- * only serve as evidence in a vote ({@link Doubts}).
+ * only serve as evidence in a vote ({@link UnverifiedBlocks}).
  *
  * <pre>
  * u8 version = 1   u8 zero   u16 count of blocks   count x u32 CRC32C   bits of the known ones, lowest first

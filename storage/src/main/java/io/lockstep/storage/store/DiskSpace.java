@@ -41,7 +41,7 @@ public final class DiskSpace {
   private final String filesystem;
   private final Probe probe;
   private final InodeSpace inodes;
-  private final ComingRoom coming = new ComingRoom();
+  private final PendingFreeSpace coming = new PendingFreeSpace();
   private final FullWarning warning = new FullWarning();
   private volatile long capacityBytes;
   private final long reserveBytes;
@@ -111,7 +111,7 @@ public final class DiskSpace {
     return filesystem.equals("zfs");
   }
 
-  public ComingRoom coming() {
+  public PendingFreeSpace coming() {
     return coming;
   }
 

@@ -100,10 +100,10 @@ public final class GrowingLayer implements AutoCloseable {
   @Override
   public void close() {
     if (number != BlockMap.HOLE) {
-      // As after a loan, a sweep that has read the maps before now must read them again.
-      layers.loans().begin(family);
+      // As after a shared range, a sweep that has read the maps before now must read them again.
+      layers.sharedRanges().begin(family);
       layers.setGrowing(BlockMap.HOLE);
-      layers.loans().end(family);
+      layers.sharedRanges().end(family);
       layers.onReleased(family);
     }
   }

@@ -26,9 +26,9 @@ import java.util.TreeSet;
  * Frees the blocks of one family's frozen layers that no map names, range by range. At the end, it
  * deletes the layers of which no block is left.
  *
- * <p>A frozen block enters a map only by a {@link Loan} from another map. So a block that is in no
- * durable map and in no loan is unused for ever (I12). A sweep therefore needs no lock and no
- * record of its own, and it may stop anywhere.
+ * <p>A frozen block enters a map only by a {@link SharedRange} from another map. So a block that is
+ * in no durable map and in no shared range is unused for ever (I12). A sweep therefore needs no
+ * lock and no record of its own, and it may stop anywhere.
  *
  * <p>A layer may have a hard link in another replica, whose maps a sweep does not read. Such a
  * layer gets no holes. Each family deletes its own link when it needs no block of the layer any
@@ -85,14 +85,15 @@ public final class LayerSweep implements Sweep {
   }
 
   /**
-   * Sweeps the next range, unless a loan is in the way. Blocks. Returns true after the last one.
+   * Sweeps the next range, unless a shared range is in the way. Blocks. Returns true after the last
+   * one.
    */
   @Override
   public boolean step() throws IOException {
-    layers.loans().watch(family);
+    layers.sharedRanges().watch(family);
     List<BlockMap> maps = readMaps();
     if (from == 0) {
-      linkings = layers.loans().linkings(family);
+      linkings = layers.sharedRanges().linkings(family);
       used.clear();
       frozen.clear();
       frozen.addAll(ReplicaDirectory.numbers(layers.directory(family)));
@@ -101,9 +102,9 @@ public final class LayerSweep implements Sweep {
       spared |= frozen.remove(layers.growing());
     }
     Map<Long, BitSet> named = namedBlocks(maps);
-    // Only a loan makes links, so these count under the same condition as the maps.
+    // Only a shared range makes links, so these count under the same condition as the maps.
     Set<Long> linked = linkedLayers();
-    if (!layers.loans().wasQuiet(family) && layers.rules().waitsForLoans()) {
+    if (!layers.sharedRanges().wasQuiet(family) && layers.rules().waitsForSharedRanges()) {
       return false;
     }
     mapsSynced = false;
@@ -137,7 +138,7 @@ public final class LayerSweep implements Sweep {
 
   private boolean tryDeleteUnused() throws IOException {
     syncMaps();
-    if (!layers.loans().tryBeginDeleting(family, linkings)) {
+    if (!layers.sharedRanges().tryBeginDeleting(family, linkings)) {
       return false;
     }
     try {
@@ -148,7 +149,7 @@ public final class LayerSweep implements Sweep {
       }
       return true;
     } finally {
-      layers.loans().endDeleting();
+      layers.sharedRanges().endDeleting();
     }
   }
 

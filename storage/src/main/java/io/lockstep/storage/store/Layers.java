@@ -12,8 +12,8 @@ import io.lockstep.storage.files.ObjectFile;
 import io.lockstep.storage.rows.DbKeys;
 import io.lockstep.storage.rows.Family;
 import io.lockstep.storage.rows.LayerRules;
-import io.lockstep.storage.rows.Loans;
 import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.OpenSharedRanges;
 import io.lockstep.storage.rows.ReplicaDb;
 import io.lockstep.storage.rows.RowSweep;
 import java.io.IOException;
@@ -50,7 +50,7 @@ public final class Layers {
   private final InlineRows inline;
   private final ReplicaDirectory directories;
   private final LayerRules rules;
-  private final Loans<Family> loans = new Loans<>();
+  private final OpenSharedRanges<Family> sharedRanges = new OpenSharedRanges<>();
   private final LinkedLayers linked = new LinkedLayers();
   private final Trash trash;
 
@@ -214,7 +214,10 @@ public final class Layers {
     return next;
   }
 
-  /** Makes the directory of a family that has an open loan. Returns false if the disk refuses. */
+  /**
+   * Makes the directory of a family that has an open shared range. Returns false if the disk
+   * refuses.
+   */
   boolean tryEnsureDirectory(Family family) {
     try {
       ensureDirectory(family);
@@ -238,11 +241,11 @@ public final class Layers {
 
   /**
    * Gives a family of another replica hard links to frozen layers; durable on return. Both families
-   * must have a directory and an open loan. Returns false, and leaves no new link, if that is not
-   * possible.
+   * must have a directory and an open shared range. Returns false, and leaves no new link, if that
+   * is not possible.
    */
   boolean tryLink(Family from, Family to, Set<Long> frozen) throws IOException {
-    if (!loans().tryLinkInto(to)) {
+    if (!sharedRanges().tryLinkInto(to)) {
       return false;
     }
     List<Path> made = new ArrayList<>();
@@ -250,7 +253,7 @@ public final class Layers {
       Path directory = directory(to);
       for (long layer : frozen) {
         Path link = path(to, layer);
-        // An earlier link serves only while the lender has its own: else it may have got holes.
+        // An earlier link serves only while the donor has its own: else it may have got holes.
         if (!Files.exists(link) || !Files.exists(path(from, layer))) {
           made.add(Files.createLink(link, path(from, layer)));
         }
@@ -266,7 +269,7 @@ public final class Layers {
       return true;
     } catch (IOException e) {
       LOG.warn("layers {} are copied instead of shared: {}", from, IoReason.withFile(e));
-      // A sweep would delete such a link even if a later loan had found it meanwhile.
+      // A sweep would delete such a link even if a later shared range had found it meanwhile.
       for (Path link : made) {
         Files.delete(link);
       }
@@ -359,7 +362,7 @@ public final class Layers {
     return rules;
   }
 
-  Loans<Family> loans() {
-    return loans;
+  OpenSharedRanges<Family> sharedRanges() {
+    return sharedRanges;
   }
 }

@@ -97,7 +97,7 @@ public final class ObjectAudit {
         return false;
       }
       open = backing.bytes();
-      if (open instanceof SparingFile file && file.tryMendLayer(block, whole.clear())) {
+      if (open instanceof BadSectorAvoidingFile file && file.tryMendLayer(block, whole.clear())) {
         return true;
       }
       writeBlock(open, whole, at);
@@ -146,7 +146,8 @@ public final class ObjectAudit {
       return false;
     }
     try {
-      if (!(open instanceof SparingFile file && file.tryRewriteLayer(block, whole.clear()))) {
+      if (!(open instanceof BadSectorAvoidingFile file
+          && file.tryRewriteLayer(block, whole.clear()))) {
         writeBlock(open, whole, at);
       }
       return true;

@@ -33,9 +33,9 @@ import org.jspecify.annotations.Nullable;
  * Where the bytes of one object are on the disk, and which changes of them are not durable yet.
  * Knows nothing of marks and checksums.
  *
- * <p>An object is one plain file until it lends or borrows blocks ({@link Loan}). From then on it
- * has a {@link BlockMap}, and its file is only its head layer. A new small object may begin without
- * a file, as {@link InlineBytes}.
+ * <p>An object is one plain file until it donates or reuses blocks ({@link SharedRange}). From then
+ * on it has a {@link BlockMap}, and its file is only its head layer. A new small object may begin
+ * without a file, as {@link InlineBytes}.
  *
  * <p>Confined to the disk agent of the object.
  */
@@ -409,7 +409,7 @@ final class ObjectBacking implements BlockSource {
 
   ObjectBytes withLayers(ObjectFile head) {
     ObjectBytes plain = map == null ? head : new LayeredFile(head, map, layers);
-    return new SparingFile(plain, files(), badBlocks, owner.buffers());
+    return new BadSectorAvoidingFile(plain, files(), badBlocks, owner.buffers());
   }
 
   ObjectFiles files() {
@@ -510,7 +510,8 @@ final class ObjectBacking implements BlockSource {
   }
 
   /**
-   * Makes the head a frozen layer. All its changes are durable, and its family has an open loan.
+   * Makes the head a frozen layer. All its changes are durable, and its family has an open shared
+   * range.
    *
    * @param own the result of {@link #mapOrNew}
    * @throws IOException if nothing has changed
@@ -546,14 +547,14 @@ final class ObjectBacking implements BlockSource {
       deleteFile();
     } else if (!isUnsynced() || !layers.rules().freezesOnlySynced()) {
       BlockMap own = mapOrNew(layers.newNumber());
-      layers.loans().begin(own.family());
+      layers.sharedRanges().begin(own.family());
       try {
         freeze(own);
       } catch (IOException e) {
         // Cutting the head itself is slow, but needs no space.
         owner.onFailed(e);
       } finally {
-        layers.loans().end(own.family());
+        layers.sharedRanges().end(own.family());
         layers.onReleased(own.family());
       }
     }

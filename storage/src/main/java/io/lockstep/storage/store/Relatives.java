@@ -52,12 +52,12 @@ public final class Relatives {
     return 0;
   }
 
-  private static Map<ObjectKey, BitSet> matchElders(
+  private static Map<ObjectKey, BitSet> matchScrubbedVersions(
       ReplicaDb db, ObjectKey key, BlockMap map, long from, long[] unmatched) throws IOException {
     Map<ObjectKey, BitSet> shared = new LinkedHashMap<>();
-    for (ObjectKey elder : elders(db, key, map.family())) {
-      long[] layers = layers(BlockMap.load(db, elder), from, from + unmatched.length);
-      match(unmatched, elder, layers, shared);
+    for (ObjectKey olderVersion : olderVersions(db, key, map.family())) {
+      long[] layers = layers(BlockMap.load(db, olderVersion), from, from + unmatched.length);
+      match(unmatched, olderVersion, layers, shared);
     }
     return shared;
   }
@@ -77,7 +77,7 @@ public final class Relatives {
       return Map.of();
     }
     long[] unmatched = layers(map, from, to);
-    Map<ObjectKey, BitSet> shared = matchElders(db, key, map, from, unmatched);
+    Map<ObjectKey, BitSet> shared = matchScrubbedVersions(db, key, map, from, unmatched);
     Set<Long> linked = layers.linked().layersOf(map.family());
     for (ObjectKey other : inOtherReplicas(layers, map.family(), wanted)) {
       if (Arrays.stream(unmatched).noneMatch(linked::contains)) {
@@ -98,13 +98,13 @@ public final class Relatives {
     }
   }
 
-  /** The stored checksum of each block, as {@link HealLoan#sumOf} has them. */
+  /** The stored checksum of each block, as {@link HealSharedBlocks#sumOf} has them. */
   public static byte[] sums(ReplicaDb db, ObjectKey key, long from, long to)
       throws IOException, Outcome {
     BlockSums stored = new BlockSums(db, key, _ -> {});
     ByteBuffer sums = ByteBuffer.allocate(Math.toIntExact(Integer.BYTES * (to - from)));
     for (long block = from; block < to; block++) {
-      sums.putInt(stored.isKnown(block) ? stored.sum(block) : HealLoan.SUM_OF_ZEROS);
+      sums.putInt(stored.isKnown(block) ? stored.sum(block) : HealSharedBlocks.SUM_OF_ZEROS);
     }
     return sums.array();
   }
@@ -125,17 +125,17 @@ public final class Relatives {
   }
 
   /** The copies made just before this one, the newest first, and then the original. */
-  private static List<ObjectKey> elders(ReplicaDb db, ObjectKey key, Family family)
+  private static List<ObjectKey> olderVersions(ReplicaDb db, ObjectKey key, Family family)
       throws IOException {
     List<ObjectKey> all = db.relatives(family);
-    List<ObjectKey> elders = new ArrayList<>();
+    List<ObjectKey> olderVersions = new ArrayList<>();
     int own = all.indexOf(key);
     for (int i = own - 1; i >= 0; i--) {
       if (i == 0 || own - i < LOOKS_MAX) {
-        elders.add(all.get(i));
+        olderVersions.add(all.get(i));
       }
     }
-    return elders;
+    return olderVersions;
   }
 
   /** The layer of each block. A map that is gone or damaged has only holes. */

@@ -173,7 +173,7 @@ class HealerTest {
     assertThat(listed(healer, healer.onStart(), page, List.of(), List.of())).hasSize(3);
 
     SourceState empty = found(true, false, 0, TOKEN);
-    SourceState grown = found(true, false, Wave.OBJECT_BYTES_MAX + 1, TOKEN);
+    SourceState grown = found(true, false, RepairBatch.OBJECT_BYTES_MAX + 1, TOKEN);
     assertThat(healer.onStat(1, ErrorCode.OK, empty)).isEmpty();
     assertThat(healer.onStat(2, ErrorCode.OK, grown)).hasSize(1);
     assertThat(healer.onStat(3, ErrorCode.OK, empty)).hasOnlyElementsOfType(Begin.class).hasSize(2);

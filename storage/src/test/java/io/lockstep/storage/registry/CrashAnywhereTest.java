@@ -20,7 +20,7 @@ class CrashAnywhereTest {
   private static final int CHECK_STEPS = 5;
   private static final int STEPS = CREATE_STEPS + DELETE_STEPS + CHECK_STEPS;
 
-  /** One daemon. Records are durable before the next step, as {@code ReplicaKeeper} has it. */
+  /** One daemon. Records are durable before the next step, as {@code ReplicaLifecycle} has it. */
   private static final class World {
     ReplicaRegistry registry = new ReplicaRegistry();
     final Set<Long> disk = new TreeSet<>();

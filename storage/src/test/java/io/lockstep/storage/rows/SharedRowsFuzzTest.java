@@ -24,7 +24,7 @@ class SharedRowsFuzzTest {
   private final TreeMap<byte[], byte[]> model = new TreeMap<>(Arrays::compareUnsigned);
   private final List<ObjectKey> objects = new ArrayList<>();
   private SharedRows rows;
-  private int loans;
+  private int sharedRanges;
 
   @Test
   void eachObjectSeemsToHaveItsOwnRowsAndNoneIsLeftOver() throws Exception {
@@ -49,7 +49,7 @@ class SharedRowsFuzzTest {
         removeSet(set + 1);
         sweep();
       }
-      assertThat(loans).isGreaterThan(50);
+      assertThat(sharedRanges).isGreaterThan(50);
       assertThat(rows.versions().keys(new byte[] {0}, new byte[] {-1}, 1000))
           .extracting(key -> key[0])
           .containsOnly(DbKeys.ORIGIN, DbKeys.SERIES);
@@ -96,27 +96,27 @@ class SharedRowsFuzzTest {
     }
   }
 
-  /** The lender changes, and a sweep runs, while the loan is open. */
-  private void copy(ObjectKey lender, ObjectKey borrower) throws IOException {
-    SharedRows.Lent lent = rows.lend(lender, LayerRules.PRODUCTION);
+  /** The donor changes, and a sweep runs, while the shared range is open. */
+  private void copy(ObjectKey donor, ObjectKey recipient) throws IOException {
+    SharedRows.Donated donated = rows.donate(donor, LayerRules.PRODUCTION);
     TreeMap<byte[], byte[]> before = new TreeMap<>(model);
-    change(lender);
+    change(donor);
     new RowSweep(rows, LayerRules.PRODUCTION).step();
-    if (rows.mayBorrow(borrower, lent)) {
-      loans++;
+    if (rows.mayReuse(recipient, donated)) {
+      sharedRanges++;
       try (RowStore.Batch batch = rows.newBatch()) {
-        rows.borrow(borrower, lent, batch);
+        rows.reuse(recipient, donated, batch);
         rows.write(batch, false);
       }
       for (byte kind : KINDS) {
         for (int group : GROUPS) {
           model.compute(
-              DbKeys.ofGroup(kind, borrower, group),
-              (key, old) -> before.get(DbKeys.ofGroup(kind, lender, group)));
+              DbKeys.ofGroup(kind, recipient, group),
+              (key, old) -> before.get(DbKeys.ofGroup(kind, donor, group)));
         }
       }
     }
-    rows.endLoan(lent);
+    rows.endSharedRange(donated);
   }
 
   private void removeSet(long set) throws IOException {

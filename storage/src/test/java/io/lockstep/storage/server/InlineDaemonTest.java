@@ -161,21 +161,21 @@ class InlineDaemonTest extends StorageCase {
   void mutantsAreCaught() {
     String top = root.toString();
     Patch.of(
-            "io.lockstep.storage.server.disk.InlineKeeper",
+            "io.lockstep.storage.server.disk.InlinePolicy",
             "FeatureLevel.FOURTH",
             "FeatureLevel.THIRD")
         .assertCaughtBy(() -> in(top).noRowBelowTheFourthLevel());
     Patch.of(
-            "io.lockstep.storage.server.disk.InlineKeeper",
+            "io.lockstep.storage.server.disk.InlinePolicy",
             "agent.deliver(() -> enqueue(key));",
             "")
         .assertCaughtBy(() -> in(top).nextRunWritesOldRowsOut());
     Patch.of(
-            ReplicaKeeper.class,
+            ReplicaLifecycle.class,
             "context.layers().inline().export(set, context.directories());",
             "")
         .assertCaughtBy(() -> in(top).replicaTakesItsRowsToQuarantineAsFiles());
-    Patch.of(ReplicaKeeper.class, "context.layers().inline().onReplicaRemoved(set);", "")
+    Patch.of(ReplicaLifecycle.class, "context.layers().inline().onReplicaRemoved(set);", "")
         .assertCaughtBy(() -> in(top).replicaTakesItsRowsToQuarantineAsFiles());
     Patch.of(StorageDaemon.class, "quarantine.takeHidden(key);", "")
         .assertCaughtBy(() -> in(top).fileThatHasOutgrownItsRowGoesToQuarantine());

@@ -94,7 +94,7 @@ class RebuiltSharingTest extends StorageCase {
     HealRules mutant =
         new HealRules() {
           @Override
-          public boolean borrowsFromRelatives() {
+          public boolean reusesFromRelatives() {
             return false;
           }
         };
@@ -105,7 +105,7 @@ class RebuiltSharingTest extends StorageCase {
 
   /** Writes into a block that all versions share reach the source only after the heal. */
   @Test
-  void writesToLenderAndBorrowerStayWhereTheyBelong() throws Exception {
+  void writesToDonorAndRecipientStayWhereTheyBelong() throws Exception {
     try (TestCluster cluster = beforeRebuild(HealRules.DEFAULT)) {
       writeFirstAndLast(cluster, 2);
       assertThat(heal(cluster)).isLessThan(DISTINCT_BYTES + PART / 2);

@@ -6,8 +6,8 @@ import io.lockstep.core.Await;
 import io.lockstep.core.MemberMode;
 import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.rows.ObjectKey;
-import io.lockstep.storage.server.disk.Upkeep;
-import io.lockstep.storage.server.replicas.Census;
+import io.lockstep.storage.server.disk.DiskMaintenance;
+import io.lockstep.storage.server.replicas.ReplicaCensus;
 import io.lockstep.storage.store.GeneratedReplica;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScrubReplicas;
@@ -49,7 +49,7 @@ class RestartTest extends StorageCase {
   @Test
   void countsEndExactThoughObjectsChangeMeanwhile() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
-      int count = Census.AT_ONCE_MAX + 2000;
+      int count = ReplicaCensus.AT_ONCE_MAX + 2000;
       cluster.stopDaemon(1);
       GeneratedReplica.add(cluster.directory(1), 0, 1, count, 10);
       startInStep(cluster);
@@ -97,14 +97,14 @@ class RestartTest extends StorageCase {
       cluster.truncateAll(5, LEASE, 1, size);
       cluster.clearAll(5, LEASE, 1);
       cluster.stopDaemon(1);
-      startInStep(cluster.with(Upkeep.DEFAULT));
+      startInStep(cluster.with(DiskMaintenance.DEFAULT));
       Await.until(
           "the scrub has got far", () -> scrub(cluster, false).getBytesDone() > 20 * MEBIBYTE);
       cluster.stopDaemon(1);
       // Only a scrub that reads the start again finds this.
       Files.write(file(cluster, 5), filled(2, 10), StandardOpenOption.WRITE);
 
-      startInStep(cluster.with(Upkeep.NONE));
+      startInStep(cluster.with(DiskMaintenance.NONE));
       Await.until("the scrub runs", () -> scrub(cluster, false).getRunning());
       ScrubRow resumed = scrubToTheEnd(cluster);
       assertThat(resumed.getWrongBlocks()).isZero();

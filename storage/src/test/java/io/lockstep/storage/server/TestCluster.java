@@ -14,8 +14,8 @@ import io.lockstep.storage.heal.HealRules;
 import io.lockstep.storage.marks.MarkRules;
 import io.lockstep.storage.rows.LayerRules;
 import io.lockstep.storage.rows.RocksRows;
+import io.lockstep.storage.server.disk.DiskMaintenance;
 import io.lockstep.storage.server.disk.StorageDaemonOptions;
-import io.lockstep.storage.server.disk.Upkeep;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Responder;
@@ -112,7 +112,7 @@ final class TestCluster implements AutoCloseable {
   private HealRules healRules = HealRules.DEFAULT;
   private long reserveBytes = 64L << 20;
   private long verifyNs = StorageDaemonOptions.VERIFY_NS;
-  private Upkeep upkeep = Upkeep.NONE;
+  private DiskMaintenance upkeep = DiskMaintenance.NONE;
   private LayerRules layerRules = LayerRules.PRODUCTION;
   private ReplicaRules replicaRules = ReplicaRules.PRODUCTION;
 
@@ -141,7 +141,7 @@ final class TestCluster implements AutoCloseable {
     return this;
   }
 
-  TestCluster with(Upkeep wanted) {
+  TestCluster with(DiskMaintenance wanted) {
     upkeep = wanted;
     return this;
   }

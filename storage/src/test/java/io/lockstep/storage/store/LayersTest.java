@@ -19,10 +19,10 @@ import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.rows.DbKeys;
 import io.lockstep.storage.rows.Family;
 import io.lockstep.storage.rows.LayerRules;
-import io.lockstep.storage.rows.Loans;
 import io.lockstep.storage.rows.LostLayer;
 import io.lockstep.storage.rows.MapFormat.Header;
 import io.lockstep.storage.rows.ObjectKey;
+import io.lockstep.storage.rows.OpenSharedRanges;
 import io.lockstep.storage.rows.ReplicaDb;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -126,18 +126,18 @@ class LayersTest {
     return table.object(new ObjectKey(SET + 1, ++inodes << 8));
   }
 
-  private Loan lendTo(StoredObject copy) throws Exception {
+  private SharedRange donateTo(StoredObject copy) throws Exception {
     copy.setMarks(MarkRules.DEFAULT.onRenewal(ObjectMarks.NONE).marks());
     copy.truncate(file.sizeBytes());
     sync(copy);
     sync(file);
-    return Loan.tryOpen(layers, file, Range.ALL);
+    return SharedRange.tryOpen(layers, file, Range.ALL);
   }
 
   private StoredObject copyTo(StoredObject copy) throws Exception {
-    try (Loan loan = lendTo(copy)) {
-      assertThat(loan.tryGiveTo(copy)).isTrue();
-      for (Range rest : loan.rest()) {
+    try (SharedRange sharedRange = donateTo(copy)) {
+      assertThat(sharedRange.tryGiveTo(copy)).isTrue();
+      for (Range rest : sharedRange.rest()) {
         copy.write(rest.offset(), file.read(rest.offset(), (int) rest.length()).buffers());
       }
     }
@@ -167,8 +167,8 @@ class LayersTest {
   }
 
   /** Every tenth block is in the head, and the others are frozen. */
-  private void scatter(StoredObject keeper) throws Exception {
-    copyTo(keeper);
+  private void scatter(StoredObject version) throws Exception {
+    copyTo(version);
     for (int block = 0; block < MIB / BLOCK; block += 10) {
       write((long) block * BLOCK, 2, BLOCK);
     }
@@ -374,12 +374,12 @@ class LayersTest {
   }
 
   @Test
-  void loanOfADeletedReplicaIsDeclined() throws Exception {
+  void sharedRangeOfADeletedReplicaIsDeclined() throws Exception {
     StoredObject first = copyTo(inOtherReplica());
     StoredObject second = inOtherReplica();
-    try (Loan loan = lendTo(second)) {
+    try (SharedRange sharedRange = donateTo(second)) {
       directories.delete(SET);
-      assertThat(loan.tryGiveTo(second)).isFalse();
+      assertThat(sharedRange.tryGiveTo(second)).isFalse();
     }
     assertFilled(first, 0, 1, MIB);
   }
@@ -418,13 +418,13 @@ class LayersTest {
   }
 
   @Test
-  void loanThatBeginsAndEndsWhileASweepReadsIsNoticed() {
-    Loans<Family> loans = new Loans<>();
+  void sharedRangeThatBeginsAndEndsWhileASweepReadsIsNoticed() {
+    OpenSharedRanges<Family> sharedRanges = new OpenSharedRanges<>();
     Family family = new Family(SET, 1);
-    loans.watch(family);
-    loans.begin(family);
-    loans.end(family);
-    assertThat(loans.wasQuiet(family)).isFalse();
+    sharedRanges.watch(family);
+    sharedRanges.begin(family);
+    sharedRanges.end(family);
+    assertThat(sharedRanges.wasQuiet(family)).isFalse();
   }
 
   @Test

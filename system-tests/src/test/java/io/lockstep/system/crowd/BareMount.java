@@ -66,7 +66,7 @@ final class BareMount {
             site.masters(),
             messages,
             transport.newAgent(SystemClock.INSTANCE, INBOX_MAX),
-            Threads.REAL.patient(),
+            Threads.REAL.hard(),
             new Random());
     opened = session.open(opening(volume, "/mnt/" + index).build(), Await.DEADLINE_NS, List.of());
     client =

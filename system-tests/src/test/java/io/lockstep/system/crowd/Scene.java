@@ -37,7 +37,10 @@ enum Scene {
     return compareTo(LOCKS) >= 0;
   }
 
-  /** An outage outlasts the sessions. Their heirs go on with all locks and writes (P32). */
+  /**
+   * An outage outlasts the sessions. Their reclaiming sessions go on with all locks and writes
+   * (P32).
+   */
   boolean keepsSessions() {
     return this != OUTAGE;
   }

@@ -29,7 +29,7 @@ import io.lockstep.csi.message.ListSnapshotsResponse;
 import io.lockstep.csi.message.ListVolumesResponse;
 import io.lockstep.csi.message.NodeGetVolumeStatsResponse;
 import io.lockstep.csi.message.Snapshot;
-import io.lockstep.csi.rpc.Turns;
+import io.lockstep.csi.rpc.KeyedCallQueue;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.system.mounts.StuckMount;
 import io.lockstep.system.rig.ClusterCase;
@@ -421,7 +421,7 @@ class CsiIT extends ClusterCase {
   void forgottenClonesAreDeletedAndNoOthers() throws Exception {
     String origin = create(claim("origin", SIZE));
     String source = "volume_content_source {volume {" + id(origin) + "}}";
-    AbandonedClones abandoned = new AbandonedClones(login(), new Turns());
+    AbandonedClones abandoned = new AbandonedClones(login(), new KeyedCallQueue());
     try (VolumeClient client = login().connect()) {
       String used = create(claim("used", SIZE) + source);
       Await.until("its bridge is gone", () -> client.ownVolumesThatMayHave("csi-clone.").isEmpty());

@@ -10,7 +10,7 @@ import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.releases.RollingUpgradeIT;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.io.IOException;
@@ -45,7 +45,7 @@ class ManySetsIT extends ClusterCase {
   void volumeOfAReleaseGrows() throws Exception {
     storeWithTheRelease();
     start(4);
-    KeptMount kept = new KeptMount(cluster, "kept", "handover");
+    HandoverMount kept = new HandoverMount(cluster, "kept", "handover");
     mount = kept.point();
     write();
     long oneDisk = Files.getFileStore(mount).getTotalSpace();

@@ -11,7 +11,7 @@ import io.lockstep.core.Needs;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.nio.file.Files;
@@ -33,7 +33,7 @@ class LostWritesIT extends ClusterCase {
 
   private static final int ROUNDS_MAX = 10;
 
-  private static KeptMount mount;
+  private static HandoverMount mount;
 
   @BeforeAll
   static void start() throws Exception {
@@ -48,7 +48,7 @@ class LostWritesIT extends ClusterCase {
     cluster.stop(TestCluster.storage(1));
     cluster.startStorage(1);
     cluster.ready(TestCluster.storage(1));
-    mount = new KeptMount(cluster, TestCluster.MOUNT, "handover");
+    mount = new HandoverMount(cluster, TestCluster.MOUNT, "handover");
   }
 
   private static String run(String scene, Path file) throws Exception {

@@ -9,7 +9,7 @@ import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Shell;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import java.io.FileOutputStream;
 import java.io.InputStream;
@@ -96,7 +96,7 @@ class SegmentFaultsIT extends ClusterCase {
 
   @Test
   void openFileOutlivesTheProcessOfItsMount() throws Exception {
-    KeptMount mount = new KeptMount(cluster, "here", "handover");
+    HandoverMount mount = new HandoverMount(cluster, "here", "handover");
     try (InputStream original = Files.newInputStream(cluster.top().resolve("original"));
         FileOutputStream large =
             new FileOutputStream(mount.point().resolve("large").toFile(), /* append= */ true)) {

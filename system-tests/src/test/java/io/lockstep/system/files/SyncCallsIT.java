@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.SharedCluster;
 import io.lockstep.system.rig.TestCluster;
 import java.io.IOException;
@@ -51,7 +51,7 @@ class SyncCallsIT extends ClusterCase {
 
   @Test
   void syncfsWaitsThroughAHandover() throws Exception {
-    KeptMount mount = new KeptMount(cluster, "mount-syncfs-kept", "handover,writeback=off");
+    HandoverMount mount = new HandoverMount(cluster, "mount-syncfs-kept", "handover,writeback=off");
     play("mount-syncfs-kept", mount.point(), "handover");
     mount.awaitSuccessor();
     cluster.stop(mount.keeper());

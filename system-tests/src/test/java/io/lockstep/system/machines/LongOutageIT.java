@@ -10,7 +10,7 @@ import io.lockstep.core.Promises;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.tools.mounts.MountPoint;
 import io.lockstep.tools.records.ProcessIdentity;
@@ -111,7 +111,7 @@ class LongOutageIT extends ClusterCase {
 
   @Test
   void holderIsFencedIfTheSuccessorComesTooLate() throws Exception {
-    KeptMount kept = new KeptMount(cluster, "mount-late", "handover");
+    HandoverMount kept = new HandoverMount(cluster, "mount-late", "handover");
     Path journal = Files.createFile(kept.point().resolve("journal"));
     Path database = Files.createFile(kept.point().resolve("database"));
     int holder = Posix.open(database.toString(), Posix.O_RDWR);
@@ -135,7 +135,7 @@ class LongOutageIT extends ClusterCase {
     Path soft = cluster.mount("mount-soft", VOLUME, "timeout=5s");
     Path stopped = cluster.mount("mount-stopped", VOLUME);
     Path forced = cluster.mount("mount-forced", VOLUME);
-    KeptMount kept = new KeptMount(cluster, "mount-kept", "handover");
+    HandoverMount kept = new HandoverMount(cluster, "mount-kept", "handover");
     script(hard, "echo text >file; ln -s file link; sync -d file");
     Process crowd = begin(hard, CROWD);
     assertThat(crowd.inputReader().readLine()).isEmpty();

@@ -11,7 +11,7 @@ import io.lockstep.core.Needs;
 import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import io.lockstep.tools.UserError;
@@ -161,7 +161,7 @@ class DeadMountIT extends ClusterCase {
   @Needs(UNKILLABLE_DROP)
   void detachedMountIsFoundAndFreedOnlyWhenItsKeeperIsDeadToo() throws Exception {
     Path there = cluster.beginMount("mount-d", VOLUME);
-    Path here = new KeptMount(cluster, "mount-c", "handover").point();
+    Path here = new HandoverMount(cluster, "mount-c", "handover").point();
     cluster.ready("mount-d");
     try (StuckMount stuck = new StuckMount(cluster, cluster.process("mount-c"), here)) {
       stuck.kill(there, STORAGE);

@@ -8,7 +8,7 @@ import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import java.nio.file.Files;
@@ -42,8 +42,8 @@ class HandoverBehindIT extends ClusterCase {
   private static final String BEHIND = "mount-behind";
   private static final String STORAGE = TestCluster.storage(1);
 
-  private static KeptMount behind;
-  private static KeptMount strict;
+  private static HandoverMount behind;
+  private static HandoverMount strict;
 
   private interface Faults {
     void run() throws Exception;
@@ -52,8 +52,8 @@ class HandoverBehindIT extends ClusterCase {
   @BeforeAll
   static void start() throws Exception {
     start("handover-behind", Integer.getInteger("handover.replicas", 1));
-    behind = new KeptMount(cluster, BEHIND, "handover,names=behind");
-    strict = new KeptMount(cluster, "mount-strict", "handover");
+    behind = new HandoverMount(cluster, BEHIND, "handover,names=behind");
+    strict = new HandoverMount(cluster, "mount-strict", "handover");
   }
 
   @Test

@@ -10,7 +10,7 @@ import io.lockstep.core.Promises;
 import io.lockstep.fs.fuse.Liveness;
 import io.lockstep.fs.fuse.Posix;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.system.rig.TestCluster.Said;
 import io.lockstep.tools.mounts.MountPoint;
@@ -48,16 +48,16 @@ class HandoverIT extends ClusterCase {
   private static final int LOCK_EX = 2;
   private static final int LOCK_UN = 8;
 
-  private static KeptMount mount;
-  private static KeptMount other;
+  private static HandoverMount mount;
+  private static HandoverMount other;
   private static Path here;
   private static Path there;
 
   @BeforeAll
   static void start() throws Exception {
     start("handover", REPLICAS);
-    mount = new KeptMount(cluster, HERE, "handover");
-    other = new KeptMount(cluster, THERE, "handover");
+    mount = new HandoverMount(cluster, HERE, "handover");
+    other = new HandoverMount(cluster, THERE, "handover");
     here = mount.point();
     there = other.point();
   }
@@ -185,7 +185,7 @@ class HandoverIT extends ClusterCase {
         assertThat(kills)
             .as("kills until one hits requests, else INCONCLUSIVE")
             .isLessThan(KILLS + TRIES_MAX);
-        if (kills % KeptMount.KILLS_IN_A_ROW == 0) {
+        if (kills % HandoverMount.KILLS_IN_A_ROW == 0) {
           long before = load.errors();
           mount.upgrade(load::progress);
           assertThat(load.errors()).as("errors after an upgrade").isEqualTo(before);
@@ -206,7 +206,7 @@ class HandoverIT extends ClusterCase {
       }
       load.finish();
       System.out.printf("%d kills, %d with EIO%n", kills, load.errors());
-      Promises.within("all programs go on after a kill", KeptMount.WAIT_MS, longestMs);
+      Promises.within("all programs go on after a kill", HandoverMount.WAIT_MS, longestMs);
     }
     if (REPLICAS > 1) {
       provesEqual();
@@ -233,7 +233,7 @@ class HandoverIT extends ClusterCase {
   @Test
   @Order(4)
   void stoppingTheKeeperEndsTheMount() throws Exception {
-    mount = new KeptMount(cluster, HERE, "handover");
+    mount = new HandoverMount(cluster, HERE, "handover");
     cluster.stop(mount.keeper());
     assertThat(mount.hasEnded()).isTrue();
     assertThat(new MountPoint(here).isThere()).isFalse();
@@ -242,7 +242,7 @@ class HandoverIT extends ClusterCase {
   @Test
   @Order(5)
   void forcedUnmountEndsTheKeeperToo() throws Exception {
-    mount = new KeptMount(cluster, HERE, "handover");
+    mount = new HandoverMount(cluster, HERE, "handover");
     Said said = TestCluster.run(Map.of(), List.of("umount", "--force", here.toString()));
     assertThat(said.exitCode()).as(said.err()).isZero();
     assertThat(mount.hasEnded()).isTrue();

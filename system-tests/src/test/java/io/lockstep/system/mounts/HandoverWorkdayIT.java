@@ -11,7 +11,7 @@ import io.lockstep.system.files.Fsx;
 import io.lockstep.system.files.FsxCalls;
 import io.lockstep.system.programs.Workday;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +47,7 @@ class HandoverWorkdayIT extends ClusterCase {
   @Timeout(value = 4, unit = TimeUnit.HOURS)
   void noProgramNoticesTheKills() throws Exception {
     start("handover-work", 3);
-    KeptMount mount = new KeptMount(cluster, TestCluster.MOUNT, "handover,writeback=off");
+    HandoverMount mount = new HandoverMount(cluster, TestCluster.MOUNT, "handover,writeback=off");
     FutureTask<Long> fsx = new FutureTask<>(() -> runFsx(mount.point()));
     new Thread(fsx, "fsx").start();
     try (Workday day = new Workday(mount.point(), Workday.smallRepository(cluster))) {
@@ -55,7 +55,7 @@ class HandoverWorkdayIT extends ClusterCase {
       for (int kills = 0; kills < KILLS; kills++) {
         Await.until("fsx goes on", progress(fsx));
         day.checkAlive();
-        if (kills > 0 && kills % KeptMount.KILLS_IN_A_ROW == 0) {
+        if (kills > 0 && kills % HandoverMount.KILLS_IN_A_ROW == 0) {
           mount.upgrade(() -> progress(fsx));
         }
         long before = mount.takeoversWithRequests();
@@ -72,7 +72,7 @@ class HandoverWorkdayIT extends ClusterCase {
           "%d kills, %d with requests under way, %d runs of fsx%n", KILLS, hits, runs);
       assertThat(hits).as("kills that hit requests, else INCONCLUSIVE").isPositive();
       assertThat(day.longestStallMs()).isPositive();
-      Promises.within("the longest stall", KeptMount.WAIT_MS, day.longestStallMs());
+      Promises.within("the longest stall", HandoverMount.WAIT_MS, day.longestStallMs());
     } finally {
       enough = true;
     }

@@ -8,7 +8,7 @@ import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.core.Promises;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -30,7 +30,7 @@ class LinuxHabitsIT extends ClusterCase {
   private static final String KEPT = "mount-kept";
   private static final String STORAGE = TestCluster.storage(1);
 
-  private static KeptMount kept;
+  private static HandoverMount kept;
   private static Path other;
   private static int scenes;
   private static int kills;
@@ -38,7 +38,7 @@ class LinuxHabitsIT extends ClusterCase {
   @BeforeAll
   static void start() throws Exception {
     start("habits", 1);
-    kept = new KeptMount(cluster, KEPT, "handover");
+    kept = new HandoverMount(cluster, KEPT, "handover");
     other = cluster.mount("mount-other", VOLUME);
     try (InputStream source = LinuxHabitsIT.class.getResourceAsStream("/programs/habits.py")) {
       Files.copy(source, cluster.top().resolve("habits.py"));
@@ -47,7 +47,7 @@ class LinuxHabitsIT extends ClusterCase {
 
   /** With {@code handover}, the first mount's process is killed in the middle of the scene. */
   private static String play(String scene, Object argument, boolean handover) throws Exception {
-    if (handover && ++kills > KeptMount.KILLS_IN_A_ROW) {
+    if (handover && ++kills > HandoverMount.KILLS_IN_A_ROW) {
       kept.upgrade(() -> () -> true);
       kills = 1;
     }

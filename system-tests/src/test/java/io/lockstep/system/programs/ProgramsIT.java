@@ -11,7 +11,7 @@ import io.lockstep.core.Needs;
 import io.lockstep.system.programs.Committers.Tally;
 import io.lockstep.system.rig.FaultCluster;
 import io.lockstep.system.rig.Filler;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -84,7 +84,7 @@ class ProgramsIT {
   private Path point;
 
   /** Null while the mount has no {@code handover}. */
-  private KeptMount kept;
+  private HandoverMount kept;
 
   private String round;
   private Committers committers;
@@ -162,7 +162,7 @@ class ProgramsIT {
     if (kept != null) {
       Await.until("the keeper ends", kept::hasEnded);
     }
-    kept = trial.needsHandover() ? new KeptMount(cluster, MOUNT, "handover") : null;
+    kept = trial.needsHandover() ? new HandoverMount(cluster, MOUNT, "handover") : null;
     if (kept == null) {
       faults.remount(0);
     }

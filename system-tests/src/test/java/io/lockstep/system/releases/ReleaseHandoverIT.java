@@ -7,7 +7,7 @@ import io.lockstep.core.Await;
 import io.lockstep.core.Needs;
 import io.lockstep.system.mounts.HandoverLoad;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,10 +49,10 @@ class ReleaseHandoverIT extends ClusterCase {
     cluster = TestCluster.empty(top, launcher, Map.of());
     cluster.startDaemons(1, 3);
     cluster.createVolume(VOLUME, 3);
-    KeptMount first = new KeptMount(cluster, BEGUN_BY_OLDER, "handover");
+    HandoverMount first = new HandoverMount(cluster, BEGUN_BY_OLDER, "handover");
     Files.delete(launcher);
     Files.createSymbolicLink(launcher, newer);
-    KeptMount second = new KeptMount(cluster, BEGUN_BY_NEWER, "handover");
+    HandoverMount second = new HandoverMount(cluster, BEGUN_BY_NEWER, "handover");
     isServedBy(BEGUN_BY_OLDER, older);
     isServedBy(BEGUN_BY_NEWER, newer);
 
@@ -69,7 +69,7 @@ class ReleaseHandoverIT extends ClusterCase {
     }
   }
 
-  private void handOver(KeptMount mount, String role, Path version) throws Exception {
+  private void handOver(HandoverMount mount, String role, Path version) throws Exception {
     mount.upgrade(version, load::progress);
     isServedBy(role, version);
   }

@@ -10,7 +10,7 @@ import io.lockstep.core.Shell;
 import io.lockstep.system.faults.LeaderLosses;
 import io.lockstep.system.mounts.HandoverLoad;
 import io.lockstep.system.rig.ClusterCase;
-import io.lockstep.system.rig.KeptMount;
+import io.lockstep.system.rig.HandoverMount;
 import io.lockstep.system.rig.TestCluster;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import java.io.IOException;
@@ -39,7 +39,7 @@ public class RollingUpgradeIT extends ClusterCase {
   private static final String BEHIND = "runs version 0.6.0";
   private static final long SEED = Long.getLong("seed", 1);
 
-  private final Map<String, KeptMount> mounts = new TreeMap<>();
+  private final Map<String, HandoverMount> mounts = new TreeMap<>();
 
   /** Scripts: one that runs the release, and a link to the one that starts the next process. */
   private Path older;
@@ -93,7 +93,7 @@ public class RollingUpgradeIT extends ClusterCase {
     }
     cluster.createVolume(VOLUME, 3);
     for (String role : List.of("mount", "mount-2")) {
-      mounts.put(role, new KeptMount(cluster, role, "handover"));
+      mounts.put(role, new HandoverMount(cluster, role, "handover"));
     }
   }
 

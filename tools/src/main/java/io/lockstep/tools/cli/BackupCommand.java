@@ -9,7 +9,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.backup.BackupJob;
 import io.lockstep.tools.backup.BackupRun;
 import io.lockstep.tools.backup.ClusterAccess;
-import io.lockstep.tools.backup.JobTurns;
+import io.lockstep.tools.backup.JobSchedule;
 import io.lockstep.tools.backup.Messages;
 import io.lockstep.tools.backup.PathRestore;
 import io.lockstep.tools.backup.Repository;
@@ -380,7 +380,7 @@ final class BackupCommand extends CommandGroup {
         }
       }
       List<BackupRun.Result> made = new CopyOnWriteArrayList<>();
-      JobTurns.run(
+      JobSchedule.run(
           all,
           job -> {
             try (AdminConnection connection = cluster.connect(address)) {

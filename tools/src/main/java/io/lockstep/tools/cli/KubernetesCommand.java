@@ -4,10 +4,10 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
 import io.lockstep.tools.cli.options.CommandGroup;
 import io.lockstep.tools.cli.output.Words;
-import io.lockstep.tools.kubernetes.BackupShelf;
 import io.lockstep.tools.kubernetes.KubernetesApi;
+import io.lockstep.tools.kubernetes.LocalBackupStore;
 import io.lockstep.tools.kubernetes.NodeMachine;
-import io.lockstep.tools.kubernetes.Steward;
+import io.lockstep.tools.kubernetes.NodeOperator;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -72,7 +72,7 @@ final class KubernetesCommand extends CommandGroup {
     public Integer call() throws UserError, IOException, InterruptedException {
       Bounds.within("--backup-hours", hours, 1, 10_000);
       Bounds.within("--backup-keep", keep, 0, 10_000);
-      BackupShelf backups = new BackupShelf(place, Duration.ofHours(hours), keep);
+      LocalBackupStore backups = new LocalBackupStore(place, Duration.ofHours(hours), keep);
       new NodeMachine(new KubernetesApi(), disks, backups, KubernetesCommand::log).run();
       return 0;
     }
@@ -86,7 +86,7 @@ final class KubernetesCommand extends CommandGroup {
   static final class RunSteward implements Callable<Integer> {
     @Override
     public Integer call() throws UserError, IOException, InterruptedException {
-      new Steward(new KubernetesApi(), KubernetesCommand::log).run();
+      new NodeOperator(new KubernetesApi(), KubernetesCommand::log).run();
       return 0;
     }
   }

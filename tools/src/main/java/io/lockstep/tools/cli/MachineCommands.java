@@ -11,7 +11,7 @@ import io.lockstep.tools.cli.options.IfMissing;
 import io.lockstep.tools.cli.options.KeyOptions;
 import io.lockstep.tools.cli.options.MetricsOption;
 import io.lockstep.tools.cli.options.OwnAddress;
-import io.lockstep.tools.cli.options.SameAgain;
+import io.lockstep.tools.cli.options.RepeatableOption;
 import io.lockstep.tools.cli.options.TokenSource;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.ProcessTable;
@@ -70,7 +70,7 @@ final class MachineCommands {
 
     @Option(
         names = "--dir",
-        preprocessor = SameAgain.class,
+        preprocessor = RepeatableOption.class,
         paramLabel = "DIR",
         description =
             "the directory with this machine's settings, data and logs (default: ~/.lockstep/machine,"

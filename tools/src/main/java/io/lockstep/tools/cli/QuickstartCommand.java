@@ -6,7 +6,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterChoice;
 import io.lockstep.tools.cli.options.DatabaseCacheOption;
 import io.lockstep.tools.cli.options.MetricsOption;
-import io.lockstep.tools.cli.options.SameAgain;
+import io.lockstep.tools.cli.options.RepeatableOption;
 import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.ProcessTable;
 import io.lockstep.tools.cli.output.Steps;
@@ -67,7 +67,7 @@ final class QuickstartCommand implements Callable<Integer> {
 
     @Option(
         names = "--dir",
-        preprocessor = SameAgain.class,
+        preprocessor = RepeatableOption.class,
         paramLabel = "DIR",
         description =
             "the directory with the quickstart's data and logs (default: that of the cluster that you"

@@ -20,9 +20,9 @@ import io.lockstep.tools.cli.views.Remedies;
 import io.lockstep.tools.cli.views.RepairViews;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.cluster.DoomedVolumes;
 import io.lockstep.tools.cluster.LostStorage;
 import io.lockstep.tools.cluster.Rebuild;
+import io.lockstep.tools.cluster.VolumesToPurge;
 import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.local.LocalProcesses;
 import io.lockstep.tools.machine.DiskDaemons;
@@ -382,7 +382,7 @@ final class StorageAdmin {
     /** Deleted volumes end with the daemon, unless another volume makes the master refuse. */
     private void confirmDeleted(AdminConnection connection, DaemonRow row)
         throws Outcome, UserError {
-      Optional<String> loss = DoomedVolumes.all(connection).on(List.of(row.getDaemon())).loss();
+      Optional<String> loss = VolumesToPurge.all(connection).on(List.of(row.getDaemon())).loss();
       if (loss.isPresent()
           && connection.status(ClusterOptions.ASK_NS).getVolumesList().stream()
               .filter(volume -> !volume.getState().equals("DELETING"))

@@ -10,7 +10,7 @@ import io.lockstep.tools.config.HomePath;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.config.SigningKeyFile;
 import io.lockstep.tools.disks.FoundBackup;
-import io.lockstep.tools.health.LastWords;
+import io.lockstep.tools.health.ExitReason;
 import io.lockstep.tools.records.MountRecord;
 import io.lockstep.tools.records.PortFile;
 import io.lockstep.tools.records.ProcessRecords;
@@ -228,7 +228,7 @@ public record ClusterDirectory(Path top) {
 
   /** The reason that the newest process of this role has left for its end. */
   public Optional<DownReason> whyEnded(String role) throws IOException {
-    return LastWords.beside(readyFile(role))
+    return ExitReason.beside(readyFile(role))
         .of(records().processes().get(role))
         .map(reason -> reason.toBuilder().setDirectory(data(role).toString()).build());
   }

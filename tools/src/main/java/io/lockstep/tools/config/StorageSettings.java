@@ -1,7 +1,7 @@
 package io.lockstep.tools.config;
 
 import io.lockstep.core.DiskClass;
-import io.lockstep.storage.server.disk.Upkeep;
+import io.lockstep.storage.server.disk.DiskMaintenance;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.HostPort;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ public record StorageSettings(
     Path secretFile,
     String name,
     String machine,
-    Upkeep upkeep,
+    DiskMaintenance upkeep,
     HostPort metrics,
     Path readyFile,
     Path logFile,
@@ -78,11 +78,12 @@ public record StorageSettings(
     return settings;
   }
 
-  private static Upkeep upkeep(Entries entries) throws UserError {
-    return new Upkeep(
-        TimeUnit.MILLISECONDS.toNanos(entries.quantity("scrub-days", Upkeep.SCRUB_DAYS, DAYS)),
-        entries.quantity("scrub-mib", Upkeep.SCRUB_MIB, MIB),
+  private static DiskMaintenance upkeep(Entries entries) throws UserError {
+    return new DiskMaintenance(
         TimeUnit.MILLISECONDS.toNanos(
-            entries.quantity("quarantine-days", Upkeep.QUARANTINE_DAYS, DAYS)));
+            entries.quantity("scrub-days", DiskMaintenance.SCRUB_DAYS, DAYS)),
+        entries.quantity("scrub-mib", DiskMaintenance.SCRUB_MIB, MIB),
+        TimeUnit.MILLISECONDS.toNanos(
+            entries.quantity("quarantine-days", DiskMaintenance.QUARANTINE_DAYS, DAYS)));
   }
 }

@@ -11,7 +11,7 @@ final class DiskVerdict {
   private final Object lock = new Object();
 
   @GuardedBy("lock")
-  private final Standstill standstill = new Standstill();
+  private final StallDetector standstill = new StallDetector();
 
   @GuardedBy("lock")
   private long probes;

@@ -85,9 +85,9 @@ public final class MasterReporter implements Reporter {
   }
 
   /** A probe of the disk has taken so long. On the thread that refreshes. */
-  public void onProbe(long tookNs, LeadPassing lead) {
+  public void onProbe(long tookNs, LeadershipTransfer lead) {
     probesMs.add((int) TimeUnit.NANOSECONDS.toMillis(tookNs));
-    if (probesMs.size() > LeadPassing.PROBES) {
+    if (probesMs.size() > LeadershipTransfer.PROBES) {
       probesMs.remove();
     }
     lead.ifSlow(name, List.copyOf(answers.values()));

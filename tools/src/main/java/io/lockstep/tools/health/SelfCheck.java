@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Probes the disk of this process, and says why the process is down: in its {@link LastWords}, and
+ * Probes the disk of this process, and says why the process is down: in its {@link ExitReason}, and
  * to the masters.
  *
  * <p>A disk that fails ends the process, which frees it for unmounting. A disk that hangs does not,
@@ -51,7 +51,7 @@ public final class SelfCheck {
   private static final long ELECTION_NS = TimeUnit.SECONDS.toNanos(10);
 
   private final Path data;
-  private final Optional<LastWords> lastWords;
+  private final Optional<ExitReason> lastWords;
   private final DiskVerdict verdict = new DiskVerdict();
   private final CompletableFuture<Boolean> ending = new CompletableFuture<>();
   private final Object lock = new Object();
@@ -70,8 +70,8 @@ public final class SelfCheck {
    */
   public SelfCheck(Path data, @Nullable Path readyFile) {
     this.data = data.toAbsolutePath();
-    this.lastWords = Optional.ofNullable(readyFile).map(LastWords::beside);
-    lastWords.ifPresent(LastWords::reserve);
+    this.lastWords = Optional.ofNullable(readyFile).map(ExitReason::beside);
+    lastWords.ifPresent(ExitReason::reserve);
   }
 
   public void reportTo(Reporter next) {
@@ -95,7 +95,7 @@ public final class SelfCheck {
 
   /** The start goes on. */
   public void onWaitOver() {
-    lastWords.ifPresent(LastWords::reserve);
+    lastWords.ifPresent(ExitReason::reserve);
   }
 
   /** Sets who learns how many nanoseconds each probe has taken, on the thread that probes. */
@@ -137,7 +137,7 @@ public final class SelfCheck {
 
   private void probe(Reporter to, Consumer<String> stop) {
     try (DiskProbe probe = new DiskProbe(data)) {
-      while (!Background.await(ending, LOOKS_PER_PROBE * Standstill.LOOK_NS, false)) {
+      while (!Background.await(ending, LOOKS_PER_PROBE * StallDetector.LOOK_NS, false)) {
         long beganNs = System.nanoTime();
         Optional<String> failure = probe.run();
         timed.accept(System.nanoTime() - beganNs);
@@ -152,7 +152,7 @@ public final class SelfCheck {
 
   private void look(BlockDevice device, Reporter to, Consumer<String> stop) {
     long hungLooks = 0;
-    for (long look = 0; !Background.await(ending, Standstill.LOOK_NS, false); look++) {
+    for (long look = 0; !Background.await(ending, StallDetector.LOOK_NS, false); look++) {
       boolean before = hangs;
       hangs = verdict.onLook(device.writes());
       hungLooks = hangs ? hungLooks + 1 : 0;
@@ -173,7 +173,7 @@ public final class SelfCheck {
     return "the disk of "
         + data
         + " hangs: it has completed no write for "
-        + Standstill.LOOKS_MAX
+        + StallDetector.LOOKS_MAX
         + " s";
   }
 

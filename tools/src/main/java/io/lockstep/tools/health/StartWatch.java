@@ -35,7 +35,7 @@ public final class StartWatch implements AutoCloseable {
 
   /** Watches the calling thread and its helpers. {@code onStuck} is called at most once. */
   public static StartWatch begin(Path data, BiConsumer<Kind, String> onStuck) throws IOException {
-    return begin(data, Standstill.LOOK_NS, onStuck);
+    return begin(data, StallDetector.LOOK_NS, onStuck);
   }
 
   static StartWatch begin(Path data, long lookNs, BiConsumer<Kind, String> onStuck)
@@ -46,7 +46,7 @@ public final class StartWatch implements AutoCloseable {
   }
 
   private void run(long lookNs, BiConsumer<Kind, String> onStuck) {
-    Standstill standstill = new Standstill();
+    StallDetector standstill = new StallDetector();
     for (long look = 0; !Background.await(closed, lookNs, false); look++) {
       Map<String, String> files = openFiles();
       boolean waits = waitsForDisk();
@@ -71,7 +71,7 @@ public final class StartWatch implements AutoCloseable {
             .findAny()
             .orElse("a file in " + directory);
     return "the start has made no progress for "
-        + Standstill.LOOKS_MAX
+        + StallDetector.LOOKS_MAX
         + " s: "
         + (waits ? "the disk of " + directory + " hangs" : suspect + " is probably damaged");
   }

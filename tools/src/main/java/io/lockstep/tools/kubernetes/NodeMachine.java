@@ -33,7 +33,7 @@ import java.util.function.Consumer;
 
 /**
  * Runs this node as a machine of the cluster: joins, keeps its daemons running, and starts a master
- * when the {@link Steward} asks for one. A node that has joined starts without the API server.
+ * when the {@link NodeOperator} asks for one. A node that has joined starts without the API server.
  *
  * <p>The pod is ready once its daemons have caught up, and stays so while they run. Later heals do
  * not count, because a rolling update deletes all unready pods at once, and the chart of version
@@ -47,30 +47,31 @@ public final class NodeMachine {
 
   private final KubernetesApi api;
   private final List<Path> disks;
-  private final BackupShelf backups;
-  private final Chores chores;
+  private final LocalBackupStore backups;
+  private final IsolatedSteps chores;
   private final String node;
   private final String address;
   private final ClusterDirectory directory;
   private final LocalCluster processes;
   private final Machine machine;
-  private final MeetingPlace meeting;
+  private final DiscoverySecrets meeting;
   private final NodeConnection connection;
   private int removedRounds;
   private long nextStartNs = System.nanoTime();
 
-  public NodeMachine(KubernetesApi api, List<Path> disks, BackupShelf backups, Consumer<String> log)
+  public NodeMachine(
+      KubernetesApi api, List<Path> disks, LocalBackupStore backups, Consumer<String> log)
       throws UserError {
     this.api = api;
     this.disks = List.copyOf(disks);
     this.backups = backups;
-    this.chores = new Chores(log);
+    this.chores = new IsolatedSteps(log);
     this.node = KubernetesApi.variable("NODE");
     this.address = KubernetesApi.variable("ADDRESS");
     this.directory = new ClusterDirectory(Path.of(KubernetesApi.variable("MACHINE_DIR")));
     this.processes = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
     this.machine = new Machine(processes, chores::say);
-    this.meeting = new MeetingPlace(api, node);
+    this.meeting = new DiscoverySecrets(api, node);
     this.connection = new NodeConnection(directory);
   }
 
@@ -210,9 +211,9 @@ public final class NodeMachine {
       chores.say("this machine has no master any more; its directory is now " + aside);
     }
     if (mayStart()
-        && api.get(api.path(Steward.RECORD))
+        && api.get(api.path(NodeOperator.RECORD))
             .path("data")
-            .path(Steward.MASTER_TO)
+            .path(NodeOperator.MASTER_TO)
             .asString()
             .equals(self.name())) {
       PrivateDirectory.make(master);

@@ -7,8 +7,8 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Phrases;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
-import io.lockstep.tools.cluster.DoomedVolumes;
 import io.lockstep.tools.cluster.Rebuild;
+import io.lockstep.tools.cluster.VolumesToPurge;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.DaemonRow;
@@ -140,7 +140,7 @@ final class Departure {
     for (DaemonRow daemon : own) {
       Rebuild.await(connection, daemon.getDaemon(), _ -> {});
     }
-    DoomedVolumes.all(connection)
+    VolumesToPurge.all(connection)
         .on(own.stream().map(DaemonRow::getDaemon).toList())
         .loss()
         .ifPresent(progress);

@@ -4,7 +4,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.cluster.DoomedVolumes;
+import io.lockstep.tools.cluster.VolumesToPurge;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.local.LocalProcesses;
@@ -52,7 +52,8 @@ public record Leaving(LocalCluster cluster, Consumer<String> progress) {
     Set<UUID> emptied;
     try (AdminConnection connection = known().connect()) {
       List<MasterRow> masters = KnownMasters.listed(connection);
-      Original original = Original.of(cluster, connection.status(ASK_NS), masters);
+      MachineCloneCheck original =
+          MachineCloneCheck.of(cluster, connection.status(ASK_NS), masters);
       Optional<String> elsewhere = original.runningElsewhere(connection);
       if (elsewhere.isPresent()) {
         leaveAsClone(elsewhere.get());
@@ -82,7 +83,7 @@ public record Leaving(LocalCluster cluster, Consumer<String> progress) {
   private void leaveAsClone(String original) throws IOException, UserError {
     for (String role : directory().roles()) {
       Optional<ReadyFile> ready = cluster.ready(role);
-      if (ready.isPresent() && Original.isForeign(ready.get().address())) {
+      if (ready.isPresent() && MachineCloneCheck.isForeign(ready.get().address())) {
         // The records were copied from a container on this kernel, and name its processes.
         directory().records().clear();
       }
@@ -110,16 +111,16 @@ public record Leaving(LocalCluster cluster, Consumer<String> progress) {
       // Only its master knows whether there are files.
       start.run();
     }
-    Dissolution dissolution = new Dissolution(directory(), name());
+    ClusterTeardown dissolution = new ClusterTeardown(directory(), name());
     ClusterStatusReply status;
     try (AdminConnection connection = known().connect()) {
       List<MasterRow> masters = KnownMasters.listed(connection);
       status = connection.status(ASK_NS);
-      if (Original.of(cluster, status, masters).runningElsewhere(connection).isPresent()) {
+      if (MachineCloneCheck.of(cluster, status, masters).runningElsewhere(connection).isPresent()) {
         throw UserError.failed("this machine is only a clone; next: lockstep cluster leave");
       }
       dissolution.check(connection, status, masters);
-      Optional<String> loss = Dissolution.loss(DoomedVolumes.all(connection));
+      Optional<String> loss = ClusterTeardown.loss(VolumesToPurge.all(connection));
       if (loss.isPresent()) {
         question.require(loss.get());
       }
@@ -141,7 +142,7 @@ public record Leaving(LocalCluster cluster, Consumer<String> progress) {
   }
 
   private boolean isAddressForeign() throws IOException, UserError {
-    return Original.isForeign(self().masterAddress());
+    return MachineCloneCheck.isForeign(self().masterAddress());
   }
 
   private MachineFile self() throws UserError {

@@ -16,7 +16,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.LongReplies;
 import io.lockstep.tools.config.MasterSettings;
 import io.lockstep.tools.config.SecretFile;
-import io.lockstep.tools.health.LeadPassing;
+import io.lockstep.tools.health.LeadershipTransfer;
 import io.lockstep.tools.health.MasterReporter;
 import io.lockstep.tools.health.Reporter;
 import io.lockstep.tools.health.SelfCheck;
@@ -87,7 +87,7 @@ public final class MasterProcess {
   public static void start(MasterSettings settings, Rules rules, Lifetime lifetime)
       throws IOException, UserError, InterruptedException {
     UnsafeAccess.require();
-    SelfCheck check = Endings.begin(settings.data(), settings.readyFile());
+    SelfCheck check = ExitHooks.begin(settings.data(), settings.readyFile());
     MasterRecovery recovery = new MasterRecovery(settings, check);
     MasterRoom room = lifetime.closes(new MasterRoom(settings.data()));
     Fatal.INSTANCE.restartIf(failure -> room.explains(failure) || recovery.tryNote(failure));
@@ -102,7 +102,7 @@ public final class MasterProcess {
       if (recovery.tryNote(e)) {
         Fatal.INSTANCE.restart(MasterDamage.in(e).orElseThrow().getMessage());
       }
-      Endings.onFailedStart(check, e);
+      ExitHooks.onFailedStart(check, e);
       throw e;
     }
   }
@@ -164,7 +164,7 @@ public final class MasterProcess {
             joining.known(),
             peers);
     reporter.follow(room);
-    LeadPassing lead = new LeadPassing(metadata);
+    LeadershipTransfer lead = new LeadershipTransfer(metadata);
     recovery.check().whenProbed(tookNs -> reporter.onProbe(tookNs, lead));
     lifetime.closes(lead::beforeStop);
     // This comes first at a stop, so that no leader chooses a successor that is stopping, too.
@@ -204,7 +204,7 @@ public final class MasterProcess {
     SelfCheck check = recovery.check();
     check.reportTo(reporter);
     StartWatch watch =
-        Endings.watchStart(
+        ExitHooks.watchStart(
             data, check, () -> {}, text -> recovery.tryNote(MasterDamage.ofState(text, null)));
     try (watch) {
       metadata.start();

@@ -2,8 +2,8 @@ package io.lockstep.tools.process;
 
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Phrases;
+import io.lockstep.metadata.raft.MasterDirectoryRepair;
 import io.lockstep.metadata.raft.MasterFiles;
-import io.lockstep.metadata.raft.MasterMending;
 import io.lockstep.metadata.store.DamageNotes;
 import io.lockstep.metadata.store.MasterDamage;
 import io.lockstep.metadata.store.MasterDirectory;
@@ -99,7 +99,8 @@ record MasterRecovery(MasterSettings settings, SelfCheck check) {
         new NettyPeers(ClientOptions.plain(identity, credentials, Fatal.INSTANCE))) {
       DamageNotes notes = new DamageNotes(settings.data());
       check.onWaiting(notes.text(part));
-      MasterMending mending = new MasterMending(directory, part, peers, others, System.nanoTime());
+      MasterDirectoryRepair mending =
+          new MasterDirectoryRepair(directory, part, peers, others, System.nanoTime());
       Listener listener = Listener.start(place, settings.data(), credentials, identity, mending);
       NettyServer server = listener.server();
       try (server) {

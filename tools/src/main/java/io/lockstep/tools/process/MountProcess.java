@@ -165,7 +165,7 @@ public final class MountProcess {
                     ClientLimits.DEFAULT.withThreads(eventLoops(secret)))));
     Agent agent = transport.newAgent(SystemClock.INSTANCE, INBOX_MAX);
     PeerDirectory peers = parts.peers(transport, agent);
-    Threads threads = isPatient() ? Threads.REAL.patient() : Threads.REAL;
+    Threads threads = isHard() ? Threads.REAL.hard() : Threads.REAL;
     MountMasters known = new MountMasters(state, settings);
     MasterSession session =
         new MasterSession(
@@ -213,7 +213,7 @@ public final class MountProcess {
       stopped.get().forget(state);
     }
     mount(vfs, lifetime);
-    if (isPatient()) {
+    if (isHard()) {
       threads.starter().accept("first-look", () -> lookAtTop(vfs));
     }
     String address = settings.directory().toString();
@@ -247,7 +247,7 @@ public final class MountProcess {
     return flags.mount().relatime() && !flags.mount().readOnly() && !staysReadOnly;
   }
 
-  private boolean isPatient() {
+  private boolean isHard() {
     return flags.timeoutNs().isEmpty();
   }
 
@@ -319,10 +319,10 @@ public final class MountProcess {
         .build();
   }
 
-  /** The successor of a patient mount waits for a master as long as the mount exists. */
+  /** The successor of a hard mount waits for a master as long as the mount exists. */
   private SessionReply openKeptSession(MasterSession session) throws IOException, Outcome {
     OpenSession asked = handover.naming(request());
-    if (inherited == null || !isPatient()) {
+    if (inherited == null || !isHard()) {
       return session.open(asked, settings.waitNs(), handover.openInodes());
     }
     // With one number, all tries open one session (P11).

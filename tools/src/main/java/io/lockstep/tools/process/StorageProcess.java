@@ -16,7 +16,7 @@ import io.lockstep.storage.server.ReplicaRules;
 import io.lockstep.storage.server.StorageAgents;
 import io.lockstep.storage.server.StorageDaemon;
 import io.lockstep.storage.server.disk.StorageDaemonOptions;
-import io.lockstep.storage.server.replicas.FreshStart;
+import io.lockstep.storage.server.replicas.DatabaseReset;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.config.StorageSettings;
@@ -70,11 +70,11 @@ public final class StorageProcess {
   /** The same, with other rules than those of production. */
   public static void start(StorageSettings settings, Rules rules, Lifetime lifetime)
       throws IOException, UserError, Outcome {
-    SelfCheck check = Endings.begin(settings.data(), settings.readyFile());
+    SelfCheck check = ExitHooks.begin(settings.data(), settings.readyFile());
     try {
       start(settings, rules, lifetime, check);
     } catch (IOException | UserError | Outcome | RuntimeException e) {
-      Endings.onFailedStart(check, e);
+      ExitHooks.onFailedStart(check, e);
       throw e;
     }
   }
@@ -91,7 +91,7 @@ public final class StorageProcess {
     StorageAgents agents = StorageAgents.threads(SystemClock.INSTANCE, Fatal.INSTANCE);
     Consumer<String> stop = line -> onFatal(check.onFailure(line).getText(), settings, lifetime);
     StartWatch watch =
-        Endings.watchStart(settings.data(), check, () -> reportUnopened(settings, secret, check));
+        ExitHooks.watchStart(settings.data(), check, () -> reportUnopened(settings, secret, check));
     StorageDaemon daemon;
     try (watch) {
       daemon =
@@ -108,7 +108,7 @@ public final class StorageProcess {
       if (e.code() == ErrorCode.CORRUPT) {
         check.onDamage(e.getMessage());
       }
-      if (Endings.onFailedStart(check, e).getKind() != DownReason.Kind.FAILED) {
+      if (ExitHooks.onFailedStart(check, e).getKind() != DownReason.Kind.FAILED) {
         reportUnopened(settings, secret, check);
       }
       throw e;
@@ -188,7 +188,7 @@ public final class StorageProcess {
   }
 
   private static void onRunEnded(Outcome cause, Consumer<String> stop) {
-    if (cause.code() == FreshStart.RESTART) {
+    if (cause.code() == DatabaseReset.RESTART) {
       Fatal.INSTANCE.restart(cause.getMessage());
     } else {
       stop.accept(cause.getMessage());

@@ -24,7 +24,7 @@ public class NameServerOperations {
   private final NameServer server =
       new NameServer(
           new NameLeases(new NameLimits(0, 0, 1, 1, 1, 10, 10, 10)),
-          new Pushers(),
+          new SessionPushes(),
           StillClock.ZERO,
           stubborn -> {});
 

@@ -3,7 +3,7 @@ package io.lockstep.tools.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.lockstep.storage.server.disk.Upkeep;
+import io.lockstep.storage.server.disk.DiskMaintenance;
 import io.lockstep.tools.UserError;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
@@ -128,9 +128,9 @@ class EntriesTest {
 
   @Test
   void numberAloneHasTheUnitInTheNameOfItsKey() throws Exception {
-    assertThat(read(GOOD).upkeep()).isEqualTo(Upkeep.DEFAULT);
+    assertThat(read(GOOD).upkeep()).isEqualTo(DiskMaintenance.DEFAULT);
     assertThat(read(GOOD + "scrub-days: 14\nscrub-mib: 1024\nquarantine-days: 2").upkeep())
-        .isEqualTo(Upkeep.of(14, 1024, 2))
+        .isEqualTo(DiskMaintenance.of(14, 1024, 2))
         .isEqualTo(read(GOOD + "scrub-days: 2w\nscrub-mib: 1 GiB\nquarantine-days: 48h").upkeep());
   }
 

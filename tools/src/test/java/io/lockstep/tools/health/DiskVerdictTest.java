@@ -23,7 +23,7 @@ class DiskVerdictTest {
 
   @Test
   void diskHangsUntilAProbeReturns() {
-    assertThat(IntStream.range(0, Standstill.LOOKS_MAX).mapToObj(look -> verdict.onLook(7)))
+    assertThat(IntStream.range(0, StallDetector.LOOKS_MAX).mapToObj(look -> verdict.onLook(7)))
         .containsOnly(false);
     assertThat(verdict.onLook(7)).isTrue();
     assertThat(verdict.onLook(7)).isTrue();

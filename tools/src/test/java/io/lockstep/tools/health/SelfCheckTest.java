@@ -45,7 +45,7 @@ class SelfCheckTest {
   })
   void firstReasonIsLeftInRoomThatTheStartHasTaken(String text, Kind kind) throws IOException {
     SelfCheck check = new SelfCheck(top, top.resolve("master.ready"));
-    LastWords words = new LastWords(top.resolve("master.ended"));
+    ExitReason words = new ExitReason(top.resolve("master.ended"));
     long reserved = Files.size(words.file());
     assertThat(words.of(ProcessIdentity.current())).isEmpty();
     check.onFailure(text + "\n€".repeat(5000));

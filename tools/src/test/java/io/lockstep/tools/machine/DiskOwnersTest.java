@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.tools.cluster.ClusterDirectory;
-import io.lockstep.tools.cluster.DoomedVolumes;
+import io.lockstep.tools.cluster.VolumesToPurge;
 import io.lockstep.tools.config.SigningKeyFile;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -140,7 +140,7 @@ class DiskOwnersTest {
 
   @Test
   void clusterWithFilesOrOtherMachinesIsNotDissolved() throws Exception {
-    Dissolution dissolution = new Dissolution(directory, "oak");
+    ClusterTeardown dissolution = new ClusterTeardown(directory, "oak");
     VolumeRow.Builder volume = VolumeRow.newBuilder().setName("v").setState("LIVE");
     ClusterStatusReply empty = status(row(FIRST)).toBuilder().addVolumes(volume).build();
 
@@ -157,12 +157,12 @@ class DiskOwnersTest {
   void dissolvingNamesDeletedVolumesAndSparesRestoredOnes() throws Exception {
     VolumeRow.Builder volume = VolumeRow.newBuilder().setName("v").setVolume(7);
 
-    assertThat(Dissolution.loss(new DoomedVolumes(List.of()))).isEmpty();
-    assertThat(Dissolution.loss(new DoomedVolumes(List.of(volume.build()))).orElseThrow())
+    assertThat(ClusterTeardown.loss(new VolumesToPurge(List.of()))).isEmpty();
+    assertThat(ClusterTeardown.loss(new VolumesToPurge(List.of(volume.build()))).orElseThrow())
         .contains("destroys the deleted volume v,");
 
     volume.getDeletionBuilder().setHeld(true);
-    assertThatThrownBy(() -> Dissolution.loss(new DoomedVolumes(List.of(volume.build()))))
+    assertThatThrownBy(() -> ClusterTeardown.loss(new VolumesToPurge(List.of(volume.build()))))
         .hasMessageContaining("lockstep volume delete v --id 7 --now");
   }
 }

@@ -110,7 +110,7 @@ final class Pool {
     return new Fleet(cluster(), all, known);
   }
 
-  Turn turn() {
-    return Turn.decide(fleet(), "", false);
+  Rollout turn() {
+    return Rollout.decide(fleet(), "", false);
   }
 }

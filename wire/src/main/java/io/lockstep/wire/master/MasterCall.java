@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class MasterCall {
 
-  private static final Reply NO_HEIR =
+  private static final Reply NO_RECLAIMER =
       Replies.failure(ErrorCode.SESSION_ENDED, "the session has ended before the answer");
 
   private final MasterRoute way;
@@ -36,10 +36,13 @@ final class MasterCall {
   private final Peer.ReplyHandler onReply;
   private final boolean mutation;
 
-  /** Null unless the request is a change that may move to an heir. Set before the first try. */
-  private Succession.@Nullable Line line;
+  /**
+   * Null unless the request is a change that may move to a reclaiming session. Set before the first
+   * try.
+   */
+  private SessionContinuity.@Nullable Line line;
 
-  private BooleanSupplier expectsHeir = () -> false;
+  private BooleanSupplier expectsReclaimer = () -> false;
   private final Object lock = new Object();
 
   @GuardedBy("lock")
@@ -84,9 +87,9 @@ final class MasterCall {
   }
 
   /** Lets a change outlast its session (P32). */
-  void follow(Succession succession) {
+  void follow(SessionContinuity succession) {
     line = succession.line();
-    expectsHeir = succession::expectsHeir;
+    expectsReclaimer = succession::expectsReclaimer;
   }
 
   void attempt() {
@@ -97,11 +100,11 @@ final class MasterCall {
     }
     long session = line == null ? request.getSession() : line.session;
     if (line != null && line.ended) {
-      finish(NO_HEIR, Payload.EMPTY);
+      finish(NO_RECLAIMER, Payload.EMPTY);
       return;
     }
     if (line != null && session == 0) {
-      awaitHeir();
+      awaitReclaimer();
       return;
     }
     if (!tryNumber()) {
@@ -137,7 +140,7 @@ final class MasterCall {
     }
   }
 
-  private void awaitHeir() {
+  private void awaitReclaimer() {
     synchronized (lock) {
       if (finished) {
         return;
@@ -146,12 +149,13 @@ final class MasterCall {
     way.agent().schedule(MasterRoute.LOOK_NS / 5, this::attempt);
   }
 
-  private boolean movesToHeir(ErrorCode code) {
-    return code == ErrorCode.SESSION_ENDED && expectsHeir.getAsBoolean();
+  private boolean movesToReclaimer(ErrorCode code) {
+    return code == ErrorCode.SESSION_ENDED && expectsReclaimer.getAsBoolean();
   }
 
   private void onLate(Reply reply, Payload body) {
-    if (MasterRoute.isWorthRepeating(Replies.code(reply)) || movesToHeir(Replies.code(reply))) {
+    if (MasterRoute.isWorthRepeating(Replies.code(reply))
+        || movesToReclaimer(Replies.code(reply))) {
       body.release();
     } else {
       finish(reply, body);
@@ -170,7 +174,7 @@ final class MasterCall {
   private Request numbered(long session) {
     Request.Builder sent = request.toBuilder().setSession(session);
     if (session != request.getSession()) {
-      Succession.withoutLeases(sent);
+      SessionContinuity.withoutLeases(sent);
     }
     if (sequence != 0) {
       sent.setSequence(sequence).setLowWater(sequences.lowWater());
@@ -212,7 +216,7 @@ final class MasterCall {
 
   private void onTry(int number, String address, Reply reply, Payload body) {
     ErrorCode code = Replies.code(reply);
-    if (!MasterRoute.isWorthRepeating(code) && !movesToHeir(code)) {
+    if (!MasterRoute.isWorthRepeating(code) && !movesToReclaimer(code)) {
       finish(reply, body);
       return;
     }

@@ -91,7 +91,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private volatile IntSupplier keptInodes = () -> 0;
   private volatile Supplier<Optional<ProgramUses>> programs = Optional::empty;
   private volatile BiPredicate<CompletableFuture<?>, Long> waits = MasterClient::await;
-  private volatile @Nullable Succession succession;
+  private volatile @Nullable SessionContinuity succession;
   private volatile SessionRenewal renewal;
   private volatile long session;
   private volatile long origin;
@@ -139,8 +139,8 @@ public final class MasterClient implements Peer, AutoCloseable {
     return new MasterClient(way, times, sequences);
   }
 
-  /** Asks for a tenure, and lets changes outlast the session. Call this before it opens. */
-  public void bePatient(Succession ofMount) {
+  /** Asks for a reclaim right, and lets changes outlast the session. Call this before it opens. */
+  public void beHard(SessionContinuity ofMount) {
     succession = ofMount;
   }
 
@@ -199,7 +199,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   }
 
   private void describe(RenewSession.Builder renewal) {
-    renewal.setKeptInodes(keptInodes.getAsInt()).setPatient(succession != null);
+    renewal.setKeptInodes(keptInodes.getAsInt()).setHard(succession != null);
     programs.get().ifPresent(renewal::setPrograms);
     activity.get().ifPresent(totals -> renewal.setActivity(Convert.message(totals, way.nowNs())));
     waiting.get().ifPresent(calls -> renewal.getActivityBuilder().setWaiting(calls));
@@ -337,7 +337,7 @@ public final class MasterClient implements Peer, AutoCloseable {
     boolean ofSession = mine != 0 && request.getSession() == 0;
     boolean change = ofSession && MUTATIONS.contains(request.getBodyCase());
     boolean outlasts = change && succession != null;
-    if (mine != 0 && ended && !(outlasts && succession.expectsHeir())) {
+    if (mine != 0 && ended && !(outlasts && succession.expectsReclaimer())) {
       payload.release();
       onReply.onReply(
           Replies.failure(ErrorCode.SESSION_ENDED, "session " + mine + " has ended"),
@@ -446,7 +446,7 @@ public final class MasterClient implements Peer, AutoCloseable {
       level = Math.max(level, reply.getLevel());
       fileCounts.setWanted(reply.getWantsFiles(), way.nowNs());
       way.leader().onMasters(reply.getMastersList());
-      listeners.forEach(listener -> listener.onTenure(reply.getTenure()));
+      listeners.forEach(listener -> listener.onReclaimRight(reply.getReclaimRight()));
       listeners.forEach(listener -> listener.onLeaseBudget(reply.getLeaseBudget()));
       listeners.forEach(listener -> listener.onGrowthTerms(reply.getGrowth()));
       listeners.forEach(

@@ -59,7 +59,7 @@ final class SessionRenewal {
   private boolean retrying;
   private boolean renewedOnce;
   private long renewedNs;
-  private boolean tenured;
+  private boolean reclaimable;
 
   /** Since when each master that was reached has refused this client; null = none has. */
   private @Nullable Long shutOutNs;
@@ -146,7 +146,7 @@ final class SessionRenewal {
   private boolean staysShutOut(ErrorCode code) {
     if (code == ErrorCode.UNAUTHENTICATED) {
       shutOutNs = shutOutNs == null ? way.nowNs() : shutOutNs;
-      return tenured && way.nowNs() - shutOutNs >= times.leaseLifeNs();
+      return reclaimable && way.nowNs() - shutOutNs >= times.leaseLifeNs();
     }
     if (code != ErrorCode.TIMED_OUT && code != ErrorCode.DISCONNECTED) {
       shutOutNs = null;
@@ -173,7 +173,7 @@ final class SessionRenewal {
   private void maybeExtend(long sentNs, RenewSessionReply reply) {
     if (!renewedOnce || sentNs - renewedNs > 0) {
       renewedOnce = true;
-      tenured = reply.getTenure() != 0;
+      reclaimable = reply.getReclaimRight() != 0;
       renewedNs = sentNs;
       listener.onRenewed(sentNs, reply);
     }

@@ -110,7 +110,7 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
     if (target.lane() != Lanes.LENT) {
       return lane(Lanes.LENT).tryServeHere(calls, answered, timeoutNs);
     }
-    return loop instanceof LentLoop lent
+    return loop instanceof BorrowableLoop lent
         && tryOpen()
         && lent.tryRunHere(calls, answered, timeoutNs);
   }

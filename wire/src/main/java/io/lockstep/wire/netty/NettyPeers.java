@@ -36,7 +36,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
   private volatile @Nullable EventLoop agentLoop;
 
   /** Its thread starts with its first task. */
-  private final LentLoop lentLoop;
+  private final BorrowableLoop borrowableLoop;
 
   /**
    * Weak, because addresses and daemons come and go. An event loop refers to each peer that has a
@@ -51,7 +51,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
             .limits()
             .transport()
             .group("peers-" + options.identity().role(), options.limits().threads());
-    this.lentLoop = new LentLoop("peers-lent", options.limits().transport().handlers());
+    this.borrowableLoop = new BorrowableLoop("peers-lent", options.limits().transport().handlers());
   }
 
   @Override
@@ -85,7 +85,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
    */
   private EventLoop loopFor(PeerTarget target) {
     if (target.lane() == Lanes.LENT) {
-      return lentLoop;
+      return borrowableLoop;
     }
     EventLoop ofAgent = agentLoop;
     if (ofAgent != null && target.daemon() == null) {
@@ -153,7 +153,7 @@ public final class NettyPeers implements PeerDirectory, AutoCloseable {
         peer.loop().submit(peer::close).awaitUninterruptibly(CLOSE_TIMEOUT_MS);
       }
     }
-    for (EventExecutorGroup each : List.of(loops, lentLoop)) {
+    for (EventExecutorGroup each : List.of(loops, borrowableLoop)) {
       each.shutdownGracefully(0, CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS)
           .awaitUninterruptibly(CLOSE_TIMEOUT_MS);
     }

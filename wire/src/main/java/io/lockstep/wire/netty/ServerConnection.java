@@ -16,7 +16,7 @@ import io.lockstep.wire.message.HelloReply;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.netty.ConnectionTurns.Claim;
+import io.lockstep.wire.netty.ConnectionFlowControl.Claim;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
  * <p>Confined to the event loop of its channel.
  */
 final class ServerConnection extends ChannelInboundHandlerAdapter
-    implements SessionConnectionTable.Line, ServerResponder.Answers, Inflow.Owner {
+    implements SessionConnectionTable.Line, ServerResponder.Answers, FrameAdmission.Owner {
   private static final Logger log = LoggerFactory.getLogger(ServerConnection.class);
   private static final int PUSHES_MAX = 1024;
 
@@ -86,8 +86,8 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   private PeerIdentity identity;
 
   private ConnectionLoad work;
-  private ConnectionTurns turns;
-  private Inflow inflow;
+  private ConnectionFlowControl turns;
+  private FrameAdmission inflow;
   private boolean served;
   private boolean inLines;
   private boolean pumping;
@@ -225,8 +225,8 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     String scope = context.scope(peer.holder());
     String party = peer.holder().name() + scope;
     SharedLoad.Place place = context.load.enter(party, peer.session());
-    turns = new ConnectionTurns(context, peer, party, this::onGranted);
-    inflow = new Inflow(context, ctx, decoder, turns, this);
+    turns = new ConnectionFlowControl(context, peer, party, this::onGranted);
+    inflow = new FrameAdmission(context, ctx, decoder, turns, this);
     work = new ConnectionLoad(context.options.limits(), place);
     state = State.QUEUED;
     if (place.hasTooManyConnections(context.options.limits().connectionsMax())) {

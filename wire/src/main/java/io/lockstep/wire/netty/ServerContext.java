@@ -30,7 +30,7 @@ final class ServerContext {
   final SharedLoad load = new SharedLoad();
   final OldestRequest progress = new OldestRequest();
   final Rooms rooms;
-  final Strangers strangers;
+  final UnauthenticatedConnections strangers;
   final AtomicLong cluster;
   private final Map<String, SessionConnectionTable> lines = new ConcurrentHashMap<>();
   private final Map<String, String> firstVolumes = new ConcurrentHashMap<>();
@@ -48,7 +48,7 @@ final class ServerContext {
     this.rooms = rooms;
     this.options = options;
     this.handler = handler;
-    this.strangers = new Strangers(options.limits().handshakesMax());
+    this.strangers = new UnauthenticatedConnections(options.limits().handshakesMax());
     this.cluster = new AtomicLong(options.credentials().cluster());
     use(options.credentials());
   }

@@ -4,7 +4,7 @@ import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.netty.ConnectionTurns.Claim;
+import io.lockstep.wire.netty.ConnectionFlowControl.Claim;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Answers one request. Only the first answer is sent. Guarded by its own atomic. */

@@ -130,11 +130,11 @@ public final class Mutations {
       return;
     }
     List<Long> inherited =
-        request.hasApplyChanges() && sessions.isHeir(id.session)
+        request.hasApplyChanges() && sessions.isReclaimer(id.session)
             ? ports.read(state -> Delegations.inherited(state, id.session))
             : null;
     if (inherited != null && !inherited.isEmpty()) {
-      // Other mounts have read these directories while they belonged to an estate (P32).
+      // Other mounts have read these directories while they belonged to a courtesy state (P32).
       lockd.recallNames(id.session, inherited, NAMES_NS, code -> onRecalled(id, request, code));
       return;
     }

@@ -79,7 +79,7 @@ public final class Queries {
   private final LeasedListings listings;
   private final OpensAhead opensAhead;
   private final HeldSizes sizes;
-  private final GlimpsedSizes glimpses;
+  private final UnloggedSizes glimpses;
   private final ShownNames shown;
 
   /**
@@ -100,7 +100,7 @@ public final class Queries {
     this.lockd = lockd;
     this.applied = applied;
     this.threads = threads;
-    this.glimpses = new GlimpsedSizes(log, openTable);
+    this.glimpses = new UnloggedSizes(log, openTable);
     this.shown = new ShownNames(namespace);
     this.snapshots = new SnapshotReads(namespace);
     this.sizes = new HeldSizes(log::snapshot, namespace, lockd);
@@ -228,7 +228,7 @@ public final class Queries {
     } else if (work.settled != Settled.NONE && work.inode != file.getInode()) {
       onReplaced(work);
     } else if (work.glimpse != null) {
-      Reply glimpsed = GlimpsedSizes.tryShow(reply, file, work.glimpse);
+      Reply glimpsed = UnloggedSizes.tryShow(reply, file, work.glimpse);
       if (glimpsed == null) {
         settle(work.with(Settled.NONE, 0, work.glimpse), file, reply, before);
       } else {

@@ -6,7 +6,7 @@ import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd;
-import io.lockstep.metadata.catalogue.CutFiles;
+import io.lockstep.metadata.catalogue.TruncatedFiles;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Orphan;
 import io.lockstep.metadata.server.context.MasterContext;
@@ -65,7 +65,7 @@ public final class Reaper {
   private final ReplicaSets board;
   private final Daemons daemons;
   private final Lockd lockd;
-  private final ReaperRest rest;
+  private final ReaperBackoff rest;
   private final Set<Long> wakes = new HashSet<>();
 
   /** The sets whose members are deleting objects. */
@@ -92,7 +92,7 @@ public final class Reaper {
     this.board = board;
     this.daemons = daemons;
     this.lockd = lockd;
-    this.rest = new ReaperRest(ports, namespace, ORPHANS_AT_ONCE);
+    this.rest = new ReaperBackoff(ports, namespace, ORPHANS_AT_ONCE);
   }
 
   /** Resumes the deletions that waited for absent members, if no member is absent any more. */
@@ -123,8 +123,8 @@ public final class Reaper {
   private void dropCutSegments() {
     Long next =
         ports.read(state -> {
-          long later = CutFiles.next(namespace, state, cutCursor);
-          return later != 0 || cutCursor == 0 ? later : CutFiles.next(namespace, state, 0);
+          long later = TruncatedFiles.next(namespace, state, cutCursor);
+          return later != 0 || cutCursor == 0 ? later : TruncatedFiles.next(namespace, state, 0);
         });
     cutCursor = next == null ? 0 : next;
     cutting = cutCursor != 0;

@@ -30,8 +30,8 @@ public record LoggedSessions(Sessions sessions, OpenTable openTable) {
         openTable.add(Party.of(record));
       }
     }
-    for (SessionRecord estate : catalogue.estates()) {
-      openTable.keepForHeir(Party.of(estate));
+    for (SessionRecord courtesyState : catalogue.courtesyStates()) {
+      openTable.keepForReclaimer(Party.of(courtesyState));
     }
   }
 
@@ -41,15 +41,17 @@ public record LoggedSessions(Sessions sessions, OpenTable openTable) {
     switch (operation.getBodyCase()) {
       case OPEN_SESSION -> onOpened(reply.getSession(), operation.getOpenSession(), nowNs);
       case END_SESSION -> onEnded(operation.getEndSession());
-      case SET_TENURE ->
-          onTenure(operation.getSetTenure().getSession(), reply.getRenewSession().getTenure());
+      case SET_RECLAIM_RIGHT ->
+          onReclaimRight(
+              operation.getSetReclaimRight().getSession(),
+              reply.getRenewSession().getReclaimRight());
       case REVOKE_IDENTITY -> reply.getRevokeIdentity().getSessionsList().forEach(this::remove);
       default -> {}
     }
   }
 
   private void onOpened(SessionReply opened, OpenSession open, long nowNs) {
-    boolean heir = opened.getInherited() != 0;
+    boolean reclaimer = opened.getInherited() != 0;
     SessionRecord record =
         SessionRecord.newBuilder()
             .setSession(opened.getSession())
@@ -57,21 +59,21 @@ public record LoggedSessions(Sessions sessions, OpenTable openTable) {
             .setClient(open.getClient())
             .setKind(opened.getKind())
             .setInherited(opened.getInherited())
-            .setTenure(heir ? open.getTenure() : 0)
+            .setReclaimRight(reclaimer ? open.getReclaimRight() : 0)
             .build();
     sessions.add(record, opened.getSetsCount() == 0 ? 0 : opened.getSets(0).getSet(), nowNs);
     if (open.getPredecessors() == 0 && open.getFormerSession() == 0) {
       openTable.add(Party.of(record));
     } else {
-      openTable.inherit(Party.of(record), heir ? opened.getInherited() : opened.getReplaced());
+      openTable.inherit(Party.of(record), reclaimer ? opened.getInherited() : opened.getReplaced());
     }
     remove(opened.getReplaced());
     remove(opened.getInherited());
   }
 
-  private void onTenure(long session, long tenure) {
+  private void onReclaimRight(long session, long reclaimRight) {
     if (sessions.contains(session)) {
-      sessions.onTenure(session, tenure);
+      sessions.onReclaimRight(session, reclaimRight);
     } else {
       remove(session);
     }
@@ -79,10 +81,10 @@ public record LoggedSessions(Sessions sessions, OpenTable openTable) {
 
   private void onEnded(EndSession end) {
     long session = end.getSession();
-    if (!end.getLeavesEstate()) {
+    if (!end.getLeavesCourtesyState()) {
       remove(session);
     } else if (sessions.contains(session)) {
-      openTable.keepForHeir(sessions.party(session));
+      openTable.keepForReclaimer(sessions.party(session));
       sessions.remove(session);
     }
   }

@@ -81,9 +81,9 @@ public final class OpenTable {
   @GuardedBy("lock")
   private final Map<Long, Session> sessions = new HashMap<>();
 
-  /** The expired sessions, whose files are kept for their heirs (P32). */
+  /** The expired sessions, whose files are kept for their reclaiming sessions (P32). */
   @GuardedBy("lock")
-  private final Map<Long, Session> estates = new HashMap<>();
+  private final Map<Long, Session> courtesyStates = new HashMap<>();
 
   @GuardedBy("lock")
   private final PartyShares shares;
@@ -123,7 +123,7 @@ public final class OpenTable {
     open.forEach(party -> programs.add(party, 0));
     synchronized (lock) {
       sessions.clear();
-      estates.clear();
+      courtesyStates.clear();
       openings.clear();
       opened = 0;
       condemned.clear();
@@ -153,7 +153,7 @@ public final class OpenTable {
       if (sessions.putIfAbsent(party.session(), next) != null) {
         return;
       }
-      Session former = estates.getOrDefault(replaced, sessions.get(replaced));
+      Session former = courtesyStates.getOrDefault(replaced, sessions.get(replaced));
       next.covered = former == null || former.isKnown();
       if (former != null) {
         next.inherited.addAll(former.inodes);
@@ -304,26 +304,29 @@ public final class OpenTable {
   }
 
   /** Keeps the files of an expired session, which may be unknown here, until {@link #remove}. */
-  public void keepForHeir(Party party) {
+  public void keepForReclaimer(Party party) {
     programs.remove(party.session());
     synchronized (lock) {
       Session session = sessions.remove(party.session());
-      estates.putIfAbsent(party.session(), session == null ? new Session(party) : session);
+      courtesyStates.putIfAbsent(party.session(), session == null ? new Session(party) : session);
     }
   }
 
   /** The expired sessions whose files are kept. */
-  List<Long> estates() {
+  List<Long> courtesyStates() {
     synchronized (lock) {
-      return List.copyOf(estates.keySet());
+      return List.copyOf(courtesyStates.keySet());
     }
   }
 
-  /** The volumes in which any inode may be open: an estate has never reported, or too many. */
+  /**
+   * The volumes in which any inode may be open: a courtesy state has never reported, or too many.
+   */
   public Set<Long> unknownVolumes() {
     synchronized (lock) {
       return Stream.concat(
-              estates.values().stream().filter(estate -> !estate.isKnown() || estate.overflowed),
+              courtesyStates.values().stream()
+                  .filter(courtesyState -> !courtesyState.isKnown() || courtesyState.overflowed),
               sessions.values().stream().filter(session -> session.overflowed))
           .map(session -> session.party.volume())
           .collect(Collectors.toSet());
@@ -334,8 +337,8 @@ public final class OpenTable {
   public void remove(long id) {
     programs.remove(id);
     synchronized (lock) {
-      Session estate = estates.remove(id);
-      Session session = estate == null ? sessions.remove(id) : estate;
+      Session courtesyState = courtesyStates.remove(id);
+      Session session = courtesyState == null ? sessions.remove(id) : courtesyState;
       if (session != null) {
         leaveAll(session, session.inodes);
         leaveAll(session, session.inherited);

@@ -21,7 +21,7 @@ import java.util.function.Consumer;
  * the log a few at a time, because each one reads all sessions there.
  *
  * <p>A new mount must leave a reserve of its share for mounts that have lost their sessions. A
- * mount whose session or estate is still in the log always gets the next one.
+ * mount whose session or courtesy state is still in the log always gets the next one.
  *
  * <p>The sessions are counted from the log's state, so a new leader needs no report. A closed
  * session still counts until the next count. Confined to the master agent.
@@ -57,7 +57,7 @@ public final class SessionAdmission {
   // As of the last count.
   private final Map<String, Long> volumes = new HashMap<>();
   private List<SessionRecord> sessions = List.of();
-  private List<SessionRecord> estates = new ArrayList<>();
+  private List<SessionRecord> courtesyStates = new ArrayList<>();
   private long countedNs;
 
   public SessionAdmission(MasterContext context, long capacity) {
@@ -141,23 +141,23 @@ public final class SessionAdmission {
     return granted ? volume : UNKNOWN_VOLUME;
   }
 
-  /** Whether the request repeats or replaces a session, or follows an estate. */
+  /** Whether the request repeats or replaces a session, or follows a courtesy state. */
   private boolean hasPlace(OpenSession open, Party party) {
     for (SessionRecord known : sessions) {
       boolean repeats =
           (open.getAttempt() != 0 && known.getAttempt() == open.getAttempt())
-              || (hasTenure(known, open) && known.getSession() > open.getFormerSession());
+              || (hasReclaimRight(known, open) && known.getSession() > open.getFormerSession());
       if ((repeats || isOfMount(known, open)) && party(known).equals(party)) {
         return true;
       }
     }
-    // Removed, because an estate has only one heir.
-    return estates.removeIf(
-        known -> (hasTenure(known, open) || isOfMount(known, open)) && party(known).equals(party));
+    // Removed, because a courtesy state has only one reclaiming session.
+    return courtesyStates.removeIf(known ->
+        (hasReclaimRight(known, open) || isOfMount(known, open)) && party(known).equals(party));
   }
 
-  private static boolean hasTenure(SessionRecord known, OpenSession open) {
-    return open.getTenure() != 0 && known.getTenure() == open.getTenure();
+  private static boolean hasReclaimRight(SessionRecord known, OpenSession open) {
+    return open.getReclaimRight() != 0 && known.getReclaimRight() == open.getReclaimRight();
   }
 
   private static boolean isOfMount(SessionRecord known, OpenSession open) {
@@ -175,7 +175,7 @@ public final class SessionAdmission {
     volumes.clear();
     catalogue.volumes().forEach(volume -> volumes.put(volume.getName(), volume.getVolume()));
     sessions = catalogue.sessions();
-    estates = new ArrayList<>(catalogue.estates());
+    courtesyStates = new ArrayList<>(catalogue.courtesyStates());
     places.clear();
     sessions.forEach(session -> places.take(party(session), places(session)));
     admitted.forEach(open -> places.take(open.party, open.places));

@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  * renewed any more, so it ends after its mount has stopped relying on it (P5). A new leader knows
  * of no dismissal, and the session goes on with all that it holds.
  *
- * <p>A session with a tenure is not blamed for an outage (P32). It does not age while this leader
- * hears nobody, and is dismissed only when it has been heard again for a whole life.
+ * <p>A session with a reclaim right is not blamed for an outage (P32). It does not age while this
+ * leader hears nobody, and is dismissed only when it has been heard again for a whole life.
  *
  * <p>Guarded by its own lock.
  */
@@ -36,10 +36,10 @@ public final class Sessions {
     final long volume;
     final String client;
     final long set;
-    final boolean heir;
+    final boolean reclaimer;
     final SessionKind kind;
     long renewedNs;
-    long tenure;
+    long reclaimRight;
 
     /** Its first renewal since the last outage; null = none yet. */
     @Nullable Long heardSinceNs;
@@ -56,8 +56,8 @@ public final class Sessions {
       this.client = record.getClient();
       this.set = set;
       this.kind = record.getKind();
-      this.heir = record.getInherited() != 0;
-      this.tenure = record.getTenure();
+      this.reclaimer = record.getInherited() != 0;
+      this.reclaimRight = record.getReclaimRight();
       this.renewedNs = nowNs;
     }
   }
@@ -127,31 +127,31 @@ public final class Sessions {
   }
 
   private boolean isExcused(Session session) {
-    return session.tenure != 0
+    return session.reclaimRight != 0
         && (session.heardSinceNs == null || session.renewedNs - session.heardSinceNs < lifeNs);
   }
 
-  /** The tenure of a session; 0 if it has none, or is not open. */
-  public long tenure(long id) {
+  /** The reclaim right of a session; 0 if it has none, or is not open. */
+  public long reclaimRight(long id) {
     synchronized (lock) {
       Session session = sessions.get(id);
-      return session == null ? 0 : session.tenure;
+      return session == null ? 0 : session.reclaimRight;
     }
   }
 
-  /** Whether the session has inherited an estate. */
-  public boolean isHeir(long id) {
+  /** Whether the session has inherited a courtesy state. */
+  public boolean isReclaimer(long id) {
     synchronized (lock) {
       Session session = sessions.get(id);
-      return session != null && session.heir;
+      return session != null && session.reclaimer;
     }
   }
 
-  public void onTenure(long id, long tenure) {
+  public void onReclaimRight(long id, long reclaimRight) {
     synchronized (lock) {
       Session session = sessions.get(id);
       if (session != null) {
-        session.tenure = tenure;
+        session.reclaimRight = reclaimRight;
       }
     }
   }
@@ -297,7 +297,7 @@ public final class Sessions {
       boolean stalled = nowNs - lastCheckNs > stallNs;
       boolean alone = nowNs - heardNs > lifeNs / 3;
       for (Session session : sessions.values()) {
-        if (stalled || (alone && session.tenure != 0)) {
+        if (stalled || (alone && session.reclaimRight != 0)) {
           session.renewedNs = nowNs;
           session.heardSinceNs = null;
         } else if (nowNs - session.renewedNs > lifeNs / 2) {

@@ -23,7 +23,7 @@ public final class CallBacks {
   private static final long ANSWER_NS = TimeUnit.SECONDS.toNanos(1);
 
   /** Nobody waits for the calls to registered daemons. */
-  private static final long PATIENT_NS = TimeUnit.SECONDS.toNanos(4);
+  private static final long HARD_NS = TimeUnit.SECONDS.toNanos(4);
 
   /** Fills the largest frame of any network. */
   private static final ByteString LIKE_A_WRITE = ByteString.copyFrom(new byte[64 << 10]);
@@ -115,7 +115,7 @@ public final class CallBacks {
         daemon,
         address,
         padding,
-        PATIENT_NS,
+        HARD_NS,
         why -> {
           if (why.isEmpty()) {
             links.onAnswered(daemon, padding, ports.nowNs());

@@ -49,7 +49,7 @@ public final class Daemons {
     private DaemonRecord record;
     private boolean heard;
     private long heardNs;
-    private final Crowding crowding = new Crowding();
+    private final OverloadGrace crowding = new OverloadGrace();
     private long capacityBytes;
     private long freeBytes;
     private long usedBytes;
@@ -93,7 +93,7 @@ public final class Daemons {
     }
 
     /** When the daemon last reported to this leader. Valid only while the daemon is alive. */
-    Crowding crowding() {
+    OverloadGrace crowding() {
       return crowding;
     }
 

@@ -58,7 +58,7 @@ public final class DeletedVolumes {
   private final Placement placement;
 
   /** By filesystem. */
-  private final Map<String, RoomYield> disks = new HashMap<>();
+  private final Map<String, DeletedVolumeEviction> disks = new HashMap<>();
 
   // As of the last tick.
   private Set<Long> yieldingSets = Set.of();
@@ -208,7 +208,8 @@ public final class DeletedVolumes {
         && nowNs - endedNs >= REPAIR_PAUSE_NS
         && disks.values().stream().noneMatch(disk -> disk.isPaused(nowNs))
         && placement.isHelpedBy(yieldingSets)) {
-      int index = RoomYield.lastNeeded(yielding, some -> placement.isHelpedBy(sets(some)));
+      int index =
+          DeletedVolumeEviction.lastNeeded(yielding, some -> placement.isHelpedBy(sets(some)));
       end(yielding.get(index), "a repair or drain needs its room");
     }
   }
@@ -273,8 +274,8 @@ public final class DeletedVolumes {
     return daemons.addresses().keySet().stream().map(daemons::get);
   }
 
-  private RoomYield disk(Daemons.Daemon daemon) {
-    return disks.computeIfAbsent(daemon.filesystem(), _ -> new RoomYield());
+  private DeletedVolumeEviction disk(Daemons.Daemon daemon) {
+    return disks.computeIfAbsent(daemon.filesystem(), _ -> new DeletedVolumeEviction());
   }
 
   private boolean isAlive(UUID id) {

@@ -15,7 +15,7 @@ import io.lockstep.wire.message.ListSetInodesReply.Row;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.posix.Layouts;
-import io.lockstep.wire.posix.SegmentCuts;
+import io.lockstep.wire.posix.SegmentTruncations;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -130,8 +130,9 @@ final class GoneObjects {
     long offset = segment.getOffset();
     return level < FeatureLevel.FOURTH
         || offset >= file.getSize()
-        || SegmentCuts.covers(layout.getCutsList(), offset, segment.getAttributes().getInode())
-        || SegmentCuts.countBefore(layout, offset) >= SegmentCuts.SMALL_MAX;
+        || SegmentTruncations.covers(
+            layout.getCutsList(), offset, segment.getAttributes().getInode())
+        || SegmentTruncations.countBefore(layout, offset) >= SegmentTruncations.SMALL_MAX;
   }
 
   /** The operator has accepted zeros in place of what this set had (P31). */

@@ -67,12 +67,12 @@ public final class OldCopies {
     this.daemons = daemons;
   }
 
-  /** Passes true if the daemon may be pardoned. Otherwise begins what must happen before. */
+  /** Passes true if the daemon may be readmitted. Otherwise begins what must happen before. */
   public void distrust(RegisterDaemon said, Consumer<Boolean> then) {
     if (tryDistrust(said)) {
-      RareBranch.OLD_COPY_PARDONED.reach();
-      // The daemon asks until it is pardoned, so the event cannot get lost.
-      tellPardon(said, reply -> then.accept(Replies.isOk(reply)));
+      RareBranch.OLD_COPY_READMITTED.reach();
+      // The daemon asks until it is readmitted, so the event cannot get lost.
+      tellReadmission(said, reply -> then.accept(Replies.isOk(reply)));
     } else {
       then.accept(false);
     }
@@ -234,7 +234,7 @@ public final class OldCopies {
     }
   }
 
-  private void tellPardon(RegisterDaemon said, Consumer<Reply> then) {
+  private void tellReadmission(RegisterDaemon said, Consumer<Reply> then) {
     String name = daemons.get(Convert.uuid(said.getDaemon())).name();
     if (said.getDamage().isEmpty()) {
       String text =

@@ -10,8 +10,8 @@ import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.Sessions;
-import io.lockstep.metadata.sets.KeeperRules;
-import io.lockstep.metadata.sets.KeeperTimes;
+import io.lockstep.metadata.sets.ControllerRules;
+import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.metadata.sets.ReplicaSetController;
 import io.lockstep.metadata.sets.SetEffect;
 import io.lockstep.wire.Convert;
@@ -51,7 +51,7 @@ public final class ReplicaSets {
   private static final int MARKS_PER_PAGE = 512;
   private static final int EPOCHS_PER_RENEWAL = 256;
 
-  private record Kept(ReplicaSetController keeper, long volume) {}
+  private record Kept(ReplicaSetController controller, long volume) {}
 
   /** Has lockd settle every dirty file of a closed set; true if the set may open. */
   public interface SettleAll {
@@ -61,7 +61,7 @@ public final class ReplicaSets {
   private final MasterContext ports;
 
   /** The times and rules of all controllers. Immutable. */
-  public record Keeping(KeeperTimes times, KeeperRules rules) {}
+  public record Keeping(ControllerTimes times, ControllerRules rules) {}
 
   private final Keeping keeping;
   private final Daemons daemons;
@@ -98,9 +98,9 @@ public final class ReplicaSets {
     SetConfig config = Catalogue.config(record);
     if (!sets.containsKey(config.set())) {
       long nowNs = ports.nowNs();
-      ReplicaSetController keeper =
+      ReplicaSetController controller =
           new ReplicaSetController(config, keeping.times(), keeping.rules(), nowNs);
-      sets.put(config.set(), new Kept(keeper, record.getVolume()));
+      sets.put(config.set(), new Kept(controller, record.getVolume()));
       logged.put(config.set(), config);
       byVolume.computeIfAbsent(record.getVolume(), _ -> new ArrayList<>()).add(config.set());
       index(config);
@@ -109,7 +109,7 @@ public final class ReplicaSets {
         if (daemon != null && daemons.isAlive(member.daemon(), nowNs)) {
           run(
               config.set(),
-              keeper.onHeard(member.daemon(), daemon.incarnation(), 0, daemon.heardNs()));
+              controller.onHeard(member.daemon(), daemon.incarnation(), 0, daemon.heardNs()));
         }
       }
     }
@@ -119,7 +119,7 @@ public final class ReplicaSets {
     Kept kept = sets.remove(set);
     logged.remove(set);
     if (kept != null) {
-      unindex(kept.keeper().config());
+      unindex(kept.controller().config());
       byVolume.get(kept.volume()).remove(Long.valueOf(set));
       byVolume.remove(kept.volume(), List.of());
     }
@@ -145,7 +145,7 @@ public final class ReplicaSets {
   /** The current configuration, or null if the set is not known. */
   public SetConfig config(long set) {
     Kept kept = sets.get(set);
-    return kept == null ? null : kept.keeper().config();
+    return kept == null ? null : kept.controller().config();
   }
 
   /** The current configuration as an answer. */
@@ -159,7 +159,7 @@ public final class ReplicaSets {
   }
 
   public List<SetConfig> configs() {
-    return sets.values().stream().map(kept -> kept.keeper().config()).toList();
+    return sets.values().stream().map(kept -> kept.controller().config()).toList();
   }
 
   /** The newest epoch of a set, 0 if it is not known. Called on any thread. */
@@ -222,7 +222,7 @@ public final class ReplicaSets {
     return setsOn(daemon).stream().map(set -> Convert.message(config(set), addresses)).toList();
   }
 
-  // ---- inputs of the keepers
+  // ---- inputs of the controllers
 
   public void onHeard(UUID daemon, long incarnation, List<ReplicaRow> replicas) {
     Map<Long, Long> adopted = new HashMap<>();
@@ -236,7 +236,7 @@ public final class ReplicaSets {
       run(
           set,
           sets.get(set)
-              .keeper()
+              .controller()
               .onHeard(daemon, incarnation, adopted.getOrDefault(set, 0L), nowNs));
     }
   }
@@ -247,10 +247,10 @@ public final class ReplicaSets {
     if (kept != null) {
       LOG.info("set {} epoch {}: {}", config.set(), config.epoch(), describe(config));
 
-      unindex(kept.keeper().config());
-      List<SetEffect> effects = kept.keeper().onLogged(config, ports.nowNs());
-      logged.put(config.set(), kept.keeper().config());
-      index(kept.keeper().config());
+      unindex(kept.controller().config());
+      List<SetEffect> effects = kept.controller().onLogged(config, ports.nowNs());
+      logged.put(config.set(), kept.controller().config());
+      index(kept.controller().config());
       run(config.set(), effects);
     }
   }
@@ -268,9 +268,9 @@ public final class ReplicaSets {
       then.accept(Replies.failure(ErrorCode.NOT_FOUND, "there is no replica set " + set));
       return;
     }
-    Member failed = kept.keeper().config().member(member);
+    Member failed = kept.controller().config().member(member);
     List<SetEffect> effects =
-        kept.keeper().onReport(ticket(then), epoch, member, incarnation, code, ports.nowNs());
+        kept.controller().onReport(ticket(then), epoch, member, incarnation, code, ports.nowNs());
     run(set, effects);
     boolean accepted = effects.stream().anyMatch(SetEffect.Propose.class::isInstance);
     if (accepted && failed != null && isSilent(failed.daemon())) {
@@ -301,10 +301,10 @@ public final class ReplicaSets {
     Member member = config.memberOn(silent);
     long nowNs = ports.nowNs();
     if (member.mode() != MemberMode.ERR && isHeard(config)) {
-      ReplicaSetController keeper = sets.get(set).keeper();
+      ReplicaSetController controller = sets.get(set).controller();
       run(
           set,
-          keeper.onReport(
+          controller.onReport(
               ticket(_ -> {}),
               config.epoch(),
               member.id(),
@@ -324,7 +324,7 @@ public final class ReplicaSets {
     long ticket = ticket(then);
     run(
         set,
-        kept.keeper()
+        kept.controller()
             .onHealed(
                 ticket,
                 report.getEpoch(),
@@ -338,7 +338,7 @@ public final class ReplicaSets {
   void changeMembers(long set, long epoch, List<Member> members, String reason) {
     Kept kept = sets.get(set);
     if (kept != null) {
-      run(set, kept.keeper().onMembersWanted(epoch, members, reason));
+      run(set, kept.controller().onMembersWanted(epoch, members, reason));
     }
   }
 
@@ -346,7 +346,7 @@ public final class ReplicaSets {
   void reopen(long set, long epoch, String reason) {
     Kept kept = sets.get(set);
     if (kept != null) {
-      run(set, kept.keeper().onReopeningWanted(epoch, reason));
+      run(set, kept.controller().onReopeningWanted(epoch, reason));
     }
   }
 
@@ -358,12 +358,12 @@ public final class ReplicaSets {
     listeningNs = stalled ? nowNs : listeningNs;
     Set<UUID> givenUp = daemons.givenUp(nowNs);
     for (Map.Entry<Long, Kept> each : List.copyOf(sets.entrySet())) {
-      ReplicaSetController keeper = each.getValue().keeper();
-      keeper.onGivenUp(givenUp);
+      ReplicaSetController controller = each.getValue().controller();
+      controller.onGivenUp(givenUp);
       if (stalled) {
-        run(each.getKey(), keeper.onStalled(sinceNs, nowNs));
+        run(each.getKey(), controller.onStalled(sinceNs, nowNs));
       }
-      run(each.getKey(), keeper.onTick(nowNs));
+      run(each.getKey(), controller.onTick(nowNs));
     }
   }
 
@@ -382,14 +382,14 @@ public final class ReplicaSets {
     }
     for (SetEffect effect : effects) {
       switch (effect) {
-        case SetEffect.Propose propose -> propose(kept.keeper(), propose);
-        case SetEffect.Adopt adopt -> adopt(kept.keeper(), adopt);
+        case SetEffect.Propose propose -> propose(kept.controller(), propose);
+        case SetEffect.Adopt adopt -> adopt(kept.controller(), adopt);
         case SetEffect.Push push -> {
           Push message = Push.newBuilder().setSetConfig(message(push.config())).build();
           sessions.push(kept.volume(), message);
         }
         case SetEffect.Answer answer -> answer(answer);
-        case SetEffect.AskPending ask -> askPending(kept.keeper(), ask);
+        case SetEffect.AskPending ask -> askPending(kept.controller(), ask);
         case SetEffect.SettleAll settle ->
             settleAll.settle(
                 settle.config(),
@@ -397,9 +397,9 @@ public final class ReplicaSets {
                 complete ->
                     runIfKept(
                         set,
-                        kept.keeper(),
+                        kept.controller(),
                         () ->
-                            kept.keeper()
+                            kept.controller()
                                 .onSettled(
                                     settle.round(),
                                     complete,
@@ -414,9 +414,9 @@ public final class ReplicaSets {
   }
 
   /** Passes an answer to the controller that asked, if it still controls the set. */
-  private void runIfKept(long set, ReplicaSetController keeper, Step step) {
+  private void runIfKept(long set, ReplicaSetController controller, Step step) {
     Kept kept = sets.get(set);
-    if (kept != null && kept.keeper() == keeper) {
+    if (kept != null && kept.controller() == controller) {
       run(set, step.take());
     }
   }
@@ -436,7 +436,7 @@ public final class ReplicaSets {
     return Convert.message(config, daemons.addresses());
   }
 
-  private void propose(ReplicaSetController keeper, SetEffect.Propose propose) {
+  private void propose(ReplicaSetController controller, SetEffect.Propose propose) {
     SetConfig config = propose.config();
     LOG.info(
         "set {}: to epoch {}: {} ({})",
@@ -449,12 +449,12 @@ public final class ReplicaSets {
         reply -> {
           if (!Replies.isOk(reply)) {
             LOG.warn("set {}: {} {}", config.set(), Replies.code(reply), reply.getMessage());
-            runIfKept(config.set(), keeper, keeper::onProposalFailed);
+            runIfKept(config.set(), controller, controller::onProposalFailed);
           }
         });
   }
 
-  private void adopt(ReplicaSetController keeper, SetEffect.Adopt adopt) {
+  private void adopt(ReplicaSetController controller, SetEffect.Adopt adopt) {
     SetConfig config = adopt.config();
     Member member = adopt.member();
     Daemons.Daemon daemon = daemons.get(member.daemon());
@@ -474,12 +474,12 @@ public final class ReplicaSets {
         reply ->
             runIfKept(
                 config.set(),
-                keeper,
+                controller,
                 () ->
                     Replies.isOk(reply)
-                        ? keeper.onAdopted(
+                        ? controller.onAdopted(
                             member.id(), incarnation, config.epoch(), adopt.heal(), ports.nowNs())
-                        : keeper.onAdoptFailed(member.id(), config.epoch(), ports.nowNs())));
+                        : controller.onAdoptFailed(member.id(), config.epoch(), ports.nowNs())));
   }
 
   private void answer(SetEffect.Answer answer) {
@@ -494,7 +494,7 @@ public final class ReplicaSets {
     }
   }
 
-  private void askPending(ReplicaSetController keeper, SetEffect.AskPending ask) {
+  private void askPending(ReplicaSetController controller, SetEffect.AskPending ask) {
     SetConfig config = ask.config();
     int[] left = {ask.sources().size()};
     boolean[] clean = {true};
@@ -510,8 +510,8 @@ public final class ReplicaSets {
             if (left[0] == 0) {
               runIfKept(
                   config.set(),
-                  keeper,
-                  () -> keeper.onPendingAnswered(ask.round(), clean[0], ports.nowNs()));
+                  controller,
+                  () -> controller.onPendingAnswered(ask.round(), clean[0], ports.nowNs()));
             }
           });
     }

@@ -212,9 +212,9 @@ public final class Clones {
     }
 
     private boolean isReady(Member member, SetConfig source) {
-      Member lender = source.memberOn(member.daemon());
+      Member donor = source.memberOn(member.daemon());
       return daemons.isAlive(member.daemon(), ports.nowNs())
-          && (lender == null || lender.equals(inStep(lender)));
+          && (donor == null || donor.equals(inStep(donor)));
     }
 
     private Member inStep(Member member) {

@@ -45,7 +45,7 @@ final class CopyRounds {
   private final ReplicaSets board;
   private final MasterSettler settler;
   private final LongFunction<SetConfig> target;
-  private final CopyPatience patience = new CopyPatience();
+  private final CopyTimeout patience = new CopyTimeout();
 
   /** The copies that the present round has started. */
   private final List<ObjectCopy> started = new ArrayList<>();

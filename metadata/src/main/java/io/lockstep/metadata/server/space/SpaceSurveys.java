@@ -45,7 +45,7 @@ public final class SpaceSurveys {
   private final QueryThreads threads;
   private final ChangedVolumes changes;
   private final Function<String, Reply> volumes;
-  private final SurveyShelf shelf = new SurveyShelf(SurveyShelf.HEAP_BYTES_MAX);
+  private final SurveyCache shelf = new SurveyCache(SurveyCache.HEAP_BYTES_MAX);
   private final Surveyor surveyor;
 
   /**

@@ -45,7 +45,7 @@ final class Surveyor {
   private final MasterContext context;
   private final QueryThreads threads;
   private final ChangedVolumes changes;
-  private final SurveyShelf shelf;
+  private final SurveyCache shelf;
   private final SurveyPace background;
   private final SurveyPace clients;
 
@@ -60,7 +60,7 @@ final class Surveyor {
   private boolean stepping;
   private Agent.@Nullable Timer pause;
 
-  Surveyor(MasterContext context, QueryThreads threads, ChangedVolumes changes, SurveyShelf shelf) {
+  Surveyor(MasterContext context, QueryThreads threads, ChangedVolumes changes, SurveyCache shelf) {
     this.context = context;
     this.threads = threads;
     this.changes = changes;

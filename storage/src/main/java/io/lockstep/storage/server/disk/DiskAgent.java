@@ -84,10 +84,10 @@ public final class DiskAgent {
   private final ObjectTable table;
   private final Tools tools;
   private final ObjectSyncs syncs;
-  private final InlineKeeper inline;
+  private final InlinePolicy inline;
   private final Prefetcher prefetcher;
   private final Fetches fetches;
-  private final AgentLoans loans;
+  private final AgentBorrowing loans;
   private final DirtyObjects<StoredObject> dirtyObjects;
   private final ChangeOrder<DiskOperation> changeOrder = new ChangeOrder<>(this::resume);
   private int batchSize;
@@ -127,15 +127,15 @@ public final class DiskAgent {
             table,
             new ObjectSyncs.Daemon(tools.data(), tools.db(), tools.io(), tools.counters()));
     this.inline =
-        new InlineKeeper(
+        new InlinePolicy(
             agent,
             this::post,
             table,
             syncs.group(),
-            new InlineKeeper.Daemon(tools.data(), tools.space(), tools.io(), this::serves));
+            new InlinePolicy.Daemon(tools.data(), tools.space(), tools.io(), this::serves));
     this.prefetcher = new Prefetcher(agent.clock(), () -> batchSize + inboxSize() > 1);
     this.fetches = new Fetches(agent.clock(), prefetcher, this::runOrPost);
-    this.loans = new AgentLoans(agent);
+    this.loans = new AgentBorrowing(agent);
   }
 
   public DirtyObjects<StoredObject> dirtyObjects() {
@@ -294,7 +294,7 @@ public final class DiskAgent {
     return tools.data().level() >= FeatureLevel.THIRD;
   }
 
-  public InlineKeeper inline() {
+  public InlinePolicy inline() {
     return inline;
   }
 

@@ -41,7 +41,7 @@ public record StorageDaemonOptions(
     long heartbeatNs,
     long callTimeoutNs,
     long verifyNs,
-    Upkeep upkeep,
+    DiskMaintenance upkeep,
     String zone,
     String diskClass,
     DiskMedium medium) {
@@ -68,7 +68,7 @@ public record StorageDaemonOptions(
       long heartbeatNs,
       long callTimeoutNs,
       long verifyNs,
-      Upkeep upkeep,
+      DiskMaintenance upkeep,
       String zone) {
     this(
         directory,
@@ -103,7 +103,7 @@ public record StorageDaemonOptions(
       long heartbeatNs,
       long callTimeoutNs,
       long verifyNs,
-      Upkeep upkeep) {
+      DiskMaintenance upkeep) {
     this(
         directory,
         masters,
@@ -136,6 +136,6 @@ public record StorageDaemonOptions(
         TimeUnit.SECONDS.toNanos(1),
         TimeUnit.SECONDS.toNanos(4),
         VERIFY_NS,
-        Upkeep.DEFAULT);
+        DiskMaintenance.DEFAULT);
   }
 }

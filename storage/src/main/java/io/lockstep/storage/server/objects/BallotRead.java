@@ -8,8 +8,8 @@ import io.lockstep.core.Token;
 import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.store.BlockState;
-import io.lockstep.storage.store.Doubts;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.storage.store.UnverifiedBlocks;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.CastBallot;
 import io.lockstep.wire.message.CastBallotReply;
@@ -88,7 +88,7 @@ public final class BallotRead extends RequestOperation {
     byte[] bytes = object.audit().uncheckedBlock(offset);
     return block
         .setBytes(ByteString.copyFrom(bytes))
-        .setProven(new Doubts(object).provenBytes(offset, ByteBuffer.wrap(bytes)));
+        .setProven(new UnverifiedBlocks(object).provenBytes(offset, ByteBuffer.wrap(bytes)));
   }
 
   private void checkRange() throws Outcome {

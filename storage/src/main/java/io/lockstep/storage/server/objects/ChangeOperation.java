@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
 abstract class ChangeOperation extends RequestOperation {
 
   private final ObjectContext context;
-  private final CutBlocks cutBlocks;
+  private final PartialBlocks partialBlocks;
   private StoredObject object;
   private Replica.View view;
   private boolean synced;
@@ -50,7 +50,7 @@ abstract class ChangeOperation extends RequestOperation {
   ChangeOperation(Call call, ObjectContext context) {
     super(call);
     this.context = context;
-    this.cutBlocks = new CutBlocks(call.replica(), this, this::othersHaveAllOf);
+    this.partialBlocks = new PartialBlocks(call.replica(), this, this::othersHaveAllOf);
   }
 
   /** Whether the change touches bytes, not only marks. */
@@ -181,9 +181,9 @@ abstract class ChangeOperation extends RequestOperation {
     long keptSize = view.mode() == MemberMode.RW ? keptSize(object.sizeBytes()) : 0;
     Regions changed = changedBytes(object);
     awaitsBlock =
-        cutBlocks.holds(agent, object, cuts(object.sizeBytes()), keptSize)
+        partialBlocks.holds(agent, object, cuts(object.sizeBytes()), keptSize)
             || (call.payload().sizeBytes() > 0
-                && cutBlocks.holdsForLastBlock(agent, object, changed));
+                && partialBlocks.holdsForLastBlock(agent, object, changed));
     if (awaitsBlock) {
       return false;
     }
@@ -195,7 +195,7 @@ abstract class ChangeOperation extends RequestOperation {
                 new WriteContext(
                     token, context.getCycle(), 0, view.epoch(), context.getAbsentList()),
                 touchesData(),
-                cutBlocks.addTo(changed),
+                partialBlocks.addTo(changed),
                 object.sizeBytes());
     if (decision instanceof Decision.Refuse refuse) {
       onRefused(agent, token, refuse.code());
@@ -255,7 +255,7 @@ abstract class ChangeOperation extends RequestOperation {
       throw new Outcome(ErrorCode.CORRUPT, "object " + object.key() + " is damaged");
     }
     checkSize(agent.markRules().sizes());
-    cutBlocks.checkReadable(object);
+    partialBlocks.checkReadable(object);
     if (touchesData() && !object.isUnsynced() && agent.table().openFiles().isFull()) {
       throw new Outcome(ErrorCode.BUSY, "too many files of this member wait for a sync");
     }
@@ -331,7 +331,7 @@ abstract class ChangeOperation extends RequestOperation {
             ? count(object).toBuilder().setNearlyFull(nearlyFull).build()
             : Replies.OK;
     if (birth == null) {
-      cutBlocks.mend(agent, object);
+      partialBlocks.mend(agent, object);
       apply(object);
     } else {
       agent.inline().onCommitted(birth);

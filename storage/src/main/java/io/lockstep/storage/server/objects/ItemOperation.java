@@ -14,8 +14,8 @@ import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.ObjectSyncs;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.disk.SyncGroup;
-import io.lockstep.storage.store.Doubts;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.storage.store.UnverifiedBlocks;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.ClearDirty;
 import io.lockstep.wire.message.SyncObjects;
@@ -191,7 +191,7 @@ public abstract class ItemOperation extends DiskOperation {
       next = marks.withPresent(object.exists()).withSize(object.sizeBytes());
       object.flushSums(batch);
       object.repair().forgetResidue();
-      new Doubts(object).resolve(Range.ALL);
+      new UnverifiedBlocks(object).resolve(Range.ALL);
       if (!replica.healClaims.holds(object.key().inode())) {
         // The sources have all these writes, so a heal that asks them later cannot undo one (P10).
         object.repair().clearTaken();

@@ -16,8 +16,8 @@ import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
 import io.lockstep.storage.store.BlockHashes;
-import io.lockstep.storage.store.Doubts;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.storage.store.UnverifiedBlocks;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
@@ -136,7 +136,7 @@ public final class Reads {
         ObjectState.Builder state =
             reply.getObjectStateBuilder().setStamp(object.repair().stamp(agent.nowNs()));
         state.setDiskFull(request.getSettling() && agent.space().isFull(agent.nowNs()));
-        state.setDoubted(!new Doubts(object).within(Range.ALL).isEmpty());
+        state.setDoubted(!new UnverifiedBlocks(object).within(Range.ALL).isEmpty());
         Regions reserved = object.reservation().regions();
         if (!reserved.isEmpty()) {
           state
@@ -263,7 +263,7 @@ public final class Reads {
                         .getObjectStateBuilder()
                         .setDamaged(object.isDamaged())
                         .setLost(object.marks().copy().isUntrusted())
-                        .setDoubted(!new Doubts(object).within(Range.ALL).isEmpty())
+                        .setDoubted(!new UnverifiedBlocks(object).within(Range.ALL).isEmpty())
                         .setDiskFull(agent.space().isFull(agent.nowNs()));
                     maybeTellResidue(object, sealed.getObjectStateBuilder());
                     reply(sealed.build());

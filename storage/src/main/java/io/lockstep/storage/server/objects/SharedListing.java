@@ -8,7 +8,7 @@ import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
-import io.lockstep.storage.store.HealLoan;
+import io.lockstep.storage.store.HealSharedBlocks;
 import io.lockstep.storage.store.Relatives;
 import io.lockstep.wire.message.ListSharedBlocks;
 import io.lockstep.wire.message.ListSharedBlocks.Holder;
@@ -35,7 +35,7 @@ public final class SharedListing {
     this.request = request;
     this.from = Integer.toUnsignedLong(request.getFirstBlock());
     this.to =
-        from + Math.min(HealEffect.Borrow.BLOCKS_MAX, Integer.toUnsignedLong(request.getBlocks()));
+        from + Math.min(HealEffect.Reuse.BLOCKS_MAX, Integer.toUnsignedLong(request.getBlocks()));
     request.getHoldersList().forEach(holder -> holders.put(holder.getSet(), holder));
   }
 
@@ -56,8 +56,8 @@ public final class SharedListing {
               .setBlocks(ByteString.copyFrom(blocks.toByteArray()));
       ObjectMarks marks = context.db().marks(relative);
       if (isInStep(key, own) && isInStep(relative, marks) && !isMissed(relative, marks)) {
-        HealLoan.clear(blocks, from, own.regions().intent());
-        HealLoan.clear(blocks, from, marks.regions().intent());
+        HealSharedBlocks.clear(blocks, from, own.regions().intent());
+        HealSharedBlocks.clear(blocks, from, marks.regions().intent());
         row.setUnmarked(ByteString.copyFrom(blocks.toByteArray()));
       }
     }

@@ -11,15 +11,15 @@ import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
-import io.lockstep.storage.store.Loan;
+import io.lockstep.storage.store.SharedRange;
 import io.lockstep.storage.store.StoredObject;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets one object share a range with another object of the same daemon. The disk agent of the
- * lender opens a {@link Loan}, and that of the borrower takes it. Each first syncs its object,
+ * Lets one object share a range with another object of the same daemon. The disk agent of the donor
+ * opens a {@link SharedRange}, and that of the recipient takes it. Each first syncs its object,
  * once. If either declines, the caller copies the bytes instead. Both act after the commit of their
  * batch, which may have changed their checksums. Immutable.
  */
@@ -36,34 +36,34 @@ final class BlockSharing {
   private final DaemonContext context;
   private final RepairOperation.Owner owner;
   private final HealEffect.Share share;
-  private final ObjectKey lender;
+  private final ObjectKey donor;
   private final Listener listener;
 
   BlockSharing(
       DaemonContext context,
       RepairOperation.Owner owner,
       HealEffect.Share share,
-      ObjectKey lender,
+      ObjectKey donor,
       Listener listener) {
     this.context = context;
     this.owner = owner;
     this.share = share;
-    this.lender = lender;
+    this.donor = donor;
     this.listener = listener;
   }
 
   /** With {@code mayShareWhole}, a large object is shared whole. */
   void start(boolean mayShareWhole) {
     boolean whole = mayShareWhole && context.data().level() >= FeatureLevel.SECOND;
-    context.disk(lender.inode()).submit(new Lend(whole));
+    context.disk(donor.inode()).submit(new Donate(whole));
   }
 
-  /** Confined to the disk agent of the lender. */
-  private final class Lend extends DiskOperation {
+  /** Confined to the disk agent of the donor. */
+  private final class Donate extends DiskOperation {
     private final boolean whole;
     private boolean synced;
 
-    Lend(boolean whole) {
+    Donate(boolean whole) {
       this.whole = whole;
     }
 
@@ -71,8 +71,8 @@ final class BlockSharing {
     public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
       owner.replica().checkEpoch(owner.epoch());
       checkReplica();
-      StoredObject object = agent.table().object(lender);
-      if (!synced && Loan.isWorthIt(context.layers(), object.sizeBytes())) {
+      StoredObject object = agent.table().object(donor);
+      if (!synced && SharedRange.isWorthIt(context.layers(), object.sizeBytes())) {
         synced = true;
         agent.syncs().sync(object, (_, _) -> agent.resume(this));
         return false;
@@ -83,23 +83,25 @@ final class BlockSharing {
     @Override
     public void onCommitted(DiskAgent agent) throws IOException, Outcome {
       checkReplica();
-      StoredObject object = agent.table().object(lender);
-      Loan loan = agent.syncs().isSyncing(object) ? null : tryOpen(object);
-      if (loan == null) {
+      StoredObject object = agent.table().object(donor);
+      SharedRange sharedRange = agent.syncs().isSyncing(object) ? null : tryOpen(object);
+      if (sharedRange == null) {
         listener.onEnded(ErrorCode.OK, null, false);
       } else {
-        context.disk(share.inode()).resume(new Borrow(loan));
+        context.disk(share.inode()).resume(new Reuse(sharedRange));
       }
     }
 
-    private @Nullable Loan tryOpen(StoredObject object) throws IOException, Outcome {
-      Loan loan = whole ? Loan.tryOpenWhole(context.layers(), object) : null;
-      return loan != null ? loan : Loan.tryOpen(context.layers(), object, share.range());
+    private @Nullable SharedRange tryOpen(StoredObject object) throws IOException, Outcome {
+      SharedRange sharedRange = whole ? SharedRange.tryOpenWhole(context.layers(), object) : null;
+      return sharedRange != null
+          ? sharedRange
+          : SharedRange.tryOpen(context.layers(), object, share.range());
     }
 
     private void checkReplica() throws Outcome {
-      if (!context.replicas().containsKey(lender.set())) {
-        throw new Outcome(ErrorCode.NO_REPLICA, "the replica of object " + lender + " is deleted");
+      if (!context.replicas().containsKey(donor.set())) {
+        throw new Outcome(ErrorCode.NO_REPLICA, "the replica of object " + donor + " is deleted");
       }
     }
 
@@ -109,15 +111,18 @@ final class BlockSharing {
     }
   }
 
-  /** Confined to the disk agent of the borrower. */
-  private final class Borrow extends RepairOperation {
-    private final Loan loan;
+  /** Confined to the disk agent of the recipient. */
+  private final class Reuse extends RepairOperation {
+    private final SharedRange sharedRange;
     private boolean synced;
 
-    Borrow(Loan loan) {
+    Reuse(SharedRange sharedRange) {
       super(
-          BlockSharing.this.owner, Repair.Step.WORK, share.inode(), code -> end(loan, code, null));
-      this.loan = loan;
+          BlockSharing.this.owner,
+          Repair.Step.WORK,
+          share.inode(),
+          code -> end(sharedRange, code, null));
+      this.sharedRange = sharedRange;
     }
 
     @Override
@@ -127,8 +132,8 @@ final class BlockSharing {
         syncFirst(agent);
         return false;
       }
-      if (!agent.space().tryTake(loan.rowBytes(), agent.nowNs())) {
-        throw agent.space().refusal(owner.replica().set, loan.rowBytes(), agent.nowNs());
+      if (!agent.space().tryTake(sharedRange.rowBytes(), agent.nowNs())) {
+        throw agent.space().refusal(owner.replica().set, sharedRange.rowBytes(), agent.nowNs());
       }
       return true;
     }
@@ -137,13 +142,13 @@ final class BlockSharing {
     public void onCommitted(DiskAgent agent) throws IOException, Outcome {
       owner.replica().checkEpoch(owner.epoch());
       check(verdict(agent));
-      boolean given = !agent.syncs().isSyncing(object()) && loan.tryGiveTo(object());
-      end(loan, ErrorCode.OK, given ? loan.rest() : null);
+      boolean given = !agent.syncs().isSyncing(object()) && sharedRange.tryGiveTo(object());
+      end(sharedRange, ErrorCode.OK, given ? sharedRange.rest() : null);
     }
   }
 
-  private void end(Loan loan, ErrorCode code, @Nullable List<Range> rest) {
-    loan.close();
-    listener.onEnded(code, rest, rest != null && loan.isWhole());
+  private void end(SharedRange sharedRange, ErrorCode code, @Nullable List<Range> rest) {
+    sharedRange.close();
+    listener.onEnded(code, rest, rest != null && sharedRange.isWhole());
   }
 }

@@ -1,13 +1,13 @@
 package io.lockstep.storage.server.repair;
 
-import io.lockstep.storage.heal.HealTurns;
+import io.lockstep.storage.heal.HealScheduler;
 import io.lockstep.storage.server.disk.DaemonContext;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Runs the steps of all heals of a daemon when {@link HealTurns} allows them. Confined to the
+ * Runs the steps of all heals of a daemon when {@link HealScheduler} allows them. Confined to the
  * control agent.
  */
 public final class HealPacer {
@@ -15,16 +15,16 @@ public final class HealPacer {
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(25);
 
   private final DaemonContext context;
-  private final HealTurns turns;
+  private final HealScheduler turns;
   private final Set<Long> busyKin = new HashSet<>();
   private boolean scheduled;
 
   public HealPacer(DaemonContext context) {
     this.context = context;
-    this.turns = new HealTurns(context.healRate());
+    this.turns = new HealScheduler(context.healRate());
   }
 
-  HealTurns.Share join() {
+  HealScheduler.Share join() {
     return turns.join();
   }
 

@@ -8,7 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.Found;
 import io.lockstep.storage.heal.HealEffect;
-import io.lockstep.storage.heal.HealTurns;
+import io.lockstep.storage.heal.HealScheduler;
 import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.heal.SourceState;
 import io.lockstep.storage.marks.Regions;
@@ -16,7 +16,7 @@ import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.Listings;
-import io.lockstep.storage.server.replicas.ConfigKeeper;
+import io.lockstep.storage.server.replicas.AdoptedConfigs;
 import io.lockstep.storage.server.replicas.MasterLink;
 import io.lockstep.storage.server.replicas.TallyReports;
 import io.lockstep.wire.Peer;
@@ -51,13 +51,13 @@ public final class HealRunner implements RepairSteps.Machine {
   private final DaemonContext context;
   private final MasterLink master;
   private final TallyReports tallies;
-  private final ConfigKeeper configs;
+  private final AdoptedConfigs configs;
   private final Listings listings;
   private final Replica replica;
   private final Replica.View view;
   private final Healer healer;
   private final HealPacer pacer;
-  private final HealTurns.Share share;
+  private final HealScheduler.Share share;
   private final RepairSteps steps;
   private final long beganNs;
   private final long copiedBefore;
@@ -72,7 +72,7 @@ public final class HealRunner implements RepairSteps.Machine {
       DaemonContext context,
       MasterLink master,
       TallyReports tallies,
-      ConfigKeeper configs,
+      AdoptedConfigs configs,
       Listings listings,
       HealPacer pacer,
       Replica replica,
@@ -171,11 +171,11 @@ public final class HealRunner implements RepairSteps.Machine {
           inTurn(compare.task(), effect);
         }
         case HealEffect.Copy copy -> inTurn(copy.task(), effect);
-        case HealEffect.Borrow borrow -> {
-          onReached(borrow.inode(), borrow.firstBlock() * Limits.BLOCK_BYTES);
-          steps.borrow(
-              borrow,
-              (code, equal) -> ifRunning(() -> run(healer.onBorrowed(borrow.task(), code, equal))));
+        case HealEffect.Reuse reuse -> {
+          onReached(reuse.inode(), reuse.firstBlock() * Limits.BLOCK_BYTES);
+          steps.reuse(
+              reuse,
+              (code, equal) -> ifRunning(() -> run(healer.onReused(reuse.task(), code, equal))));
         }
         case HealEffect.StatSource stat -> {
           replica.healClaims.claim(stat.inode());
@@ -296,8 +296,8 @@ public final class HealRunner implements RepairSteps.Machine {
     if (page.hasHighest()) {
       healer.onHighest(effect.member(), page.getHighest());
     }
-    boolean borrows =
-        hasSecondLevel() && context.disks().getFirst().healRules().borrowsFromRelatives();
+    boolean reuses =
+        hasSecondLevel() && context.disks().getFirst().healRules().reusesFromRelatives();
     List<Found> found = new ArrayList<>();
     for (ObjectState object : page.getObjectsList()) {
       found.add(
@@ -307,7 +307,7 @@ public final class HealRunner implements RepairSteps.Machine {
               RepairSteps.dirty(object),
               object.getMissing(),
               RepairSteps.missedBy(object),
-              borrows ? object.getEldest() : 0,
+              reuses ? object.getEldest() : 0,
               object.getSize(),
               hasFifthLevel() ? object.getKin() : 0));
     }

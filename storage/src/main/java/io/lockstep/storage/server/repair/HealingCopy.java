@@ -9,7 +9,7 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.OwnReads;
 import io.lockstep.storage.server.objects.RequestOperation;
 import io.lockstep.storage.server.objects.RequestOperation.Call;
-import io.lockstep.storage.store.Loan;
+import io.lockstep.storage.store.SharedRange;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
@@ -77,7 +77,7 @@ final class HealingCopy {
 
   private void onSourceState(Reply theirs) {
     long size = theirs.getObjectState().getSize();
-    if (Replies.isOk(theirs) && !Loan.isWorthIt(context.layers(), size)) {
+    if (Replies.isOk(theirs) && !SharedRange.isWorthIt(context.layers(), size)) {
       copy.accept(call, request);
     } else if (isComplete(theirs)
         && replica.heal.hasHealed(request.getFromInode(), request.getEpoch())) {

@@ -15,9 +15,9 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.ObjectTask;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.disk.ScrubState.Result;
-import io.lockstep.storage.store.Doubts;
-import io.lockstep.storage.store.ScrubbedElders;
+import io.lockstep.storage.store.ScrubbedVersions;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.storage.store.UnverifiedBlocks;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.PullObject;
 import io.lockstep.wire.message.Reply;
@@ -67,7 +67,7 @@ final class ObjectScrub {
   /**
    * What a step found.
    *
-   * @param read the parts that it has not left to elders
+   * @param read the parts that it has not left to older versions
    * @param unsynced blocks that do not read wrong, but whose repair may not be durable
    * @param next the offset of the next step, or -1 at the end of the object
    */
@@ -103,7 +103,7 @@ final class ObjectScrub {
   private boolean restored;
   private boolean oneStep;
   private boolean failed;
-  private ScrubbedElders elders = ScrubbedElders.NONE;
+  private ScrubbedVersions olderVersions = ScrubbedVersions.NONE;
 
   // A step sets these on the disk agent.
   private long stepBytes;
@@ -124,9 +124,11 @@ final class ObjectScrub {
     this.then = then;
   }
 
-  /** Reads from this offset to the end, but for the blocks that were read for these elders. */
-  void start(long offset, ScrubbedElders read) {
-    elders = read;
+  /**
+   * Reads from this offset to the end, but for the blocks that were read for these older versions.
+   */
+  void start(long offset, ScrubbedVersions read) {
+    olderVersions = read;
     sound = offset == 0;
     look(offset);
   }
@@ -157,7 +159,7 @@ final class ObjectScrub {
     ObjectTask.read(
         context,
         key,
-        object -> elders.unread(object, step),
+        object -> olderVersions.unread(object, step),
         (object, unread) -> compare(object, step, unread),
         (found, code) -> {
           if (found == null) {
@@ -192,7 +194,7 @@ final class ObjectScrub {
     if (!object.marks().tombstone() && object.isLost()) {
       return new Found(Copy.UNTRUSTED);
     }
-    sound &= !object.marks().healing() && new Doubts(object).within(step).isEmpty();
+    sound &= !object.marks().healing() && new UnverifiedBlocks(object).within(step).isEmpty();
     metUnsynced |= object.isUnsynced() && !object.marks().tombstone();
     // If a heal has made the file under a dirty mark, the record names it only after the clear.
     boolean hasBytes =

@@ -13,7 +13,7 @@ import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.repair.Verdict;
 import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.server.disk.DiskAgent;
-import io.lockstep.storage.server.objects.CutBlocks;
+import io.lockstep.storage.server.objects.PartialBlocks;
 import io.lockstep.storage.store.RepairState;
 import io.lockstep.wire.Convert;
 import java.util.List;
@@ -31,7 +31,7 @@ final class RepairBegin extends RepairOperation {
   private final SourceState source;
 
   private final BiConsumer<ErrorCode, Regions> then;
-  private final CutBlocks cutBlocks;
+  private final PartialBlocks partialBlocks;
   private Regions scope = Regions.ALL;
 
   /**
@@ -42,7 +42,7 @@ final class RepairBegin extends RepairOperation {
     this.begin = begin;
     this.source = begin.source();
     this.then = then;
-    this.cutBlocks = new CutBlocks(owner.replica(), this, bytes -> taken().leaves(bytes));
+    this.partialBlocks = new PartialBlocks(owner.replica(), this, bytes -> taken().leaves(bytes));
   }
 
   @Override
@@ -56,7 +56,7 @@ final class RepairBegin extends RepairOperation {
     long common = Math.min(object().sizeBytes(), source.sizeBytes());
     boolean resizes =
         object().sizeBytes() != source.sizeBytes() && owner.repair().kind() != Repair.Kind.COPY;
-    if (cutBlocks.holds(agent, object(), resizes ? List.of(common) : List.of(), common)) {
+    if (partialBlocks.holds(agent, object(), resizes ? List.of(common) : List.of(), common)) {
       return false;
     }
     if (!object().exists() && source.sizeBytes() > 0) {
@@ -118,9 +118,9 @@ final class RepairBegin extends RepairOperation {
     long offset = object().repair().resume(basis(), offsetMax - offsetMax % Limits.BLOCK_BYTES);
     Regions rest = scope.narrowedTo(Regions.of(offset, Long.MAX_VALUE));
     if (owner.repair().kind() == Repair.Kind.SETTLE) {
-      cutBlocks.maybeMendAsLast(agent, object(), source.sizeBytes());
+      partialBlocks.maybeMendAsLast(agent, object(), source.sizeBytes());
     }
-    cutBlocks.mend(agent, object());
+    partialBlocks.mend(agent, object());
     // A later range of a copy keeps the checksums of the earlier ones.
     object().beginRepair(owner.repair(), begin.continues() ? Regions.NONE : distrusted(rest));
     if (object().sizeBytes() > source.sizeBytes()

@@ -7,7 +7,7 @@ import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.server.disk.DiskAgent;
-import io.lockstep.storage.server.replicas.QuarantineKeeper;
+import io.lockstep.storage.server.replicas.QuarantineTasks;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.message.Owner;
 import java.io.IOException;
@@ -19,9 +19,9 @@ import java.util.function.Consumer;
  * submitted.
  */
 final class RepairDiscard extends RepairOperation {
-  private final QuarantineKeeper quarantine;
+  private final QuarantineTasks quarantine;
 
-  RepairDiscard(Owner owner, long inode, QuarantineKeeper quarantine, Consumer<ErrorCode> then) {
+  RepairDiscard(Owner owner, long inode, QuarantineTasks quarantine, Consumer<ErrorCode> then) {
     super(owner, Repair.Step.DISCARD, inode, then);
     this.quarantine = quarantine;
   }

@@ -14,7 +14,7 @@ import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.ItemOperation;
-import io.lockstep.storage.store.Doubts;
+import io.lockstep.storage.store.UnverifiedBlocks;
 import java.io.IOException;
 import java.util.function.Consumer;
 
@@ -43,7 +43,7 @@ final class RepairEnd {
         return false;
       }
       object().repair().setNotes(next.notes());
-      new Doubts(object()).resolve(Range.ALL);
+      new UnverifiedBlocks(object()).resolve(Range.ALL);
       if (!next.marks().equals(object().marks())) {
         ItemOperation.settle(agent, owner.replica(), object(), next.marks(), batch);
       }

@@ -18,7 +18,7 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.OwnReads;
-import io.lockstep.storage.server.replicas.QuarantineKeeper;
+import io.lockstep.storage.server.replicas.QuarantineTasks;
 import io.lockstep.storage.store.BlockHashes;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
@@ -139,7 +139,7 @@ final class RepairSteps {
               new RepairDiscard(
                   owner(discard.task()),
                   discard.inode(),
-                  new QuarantineKeeper(context),
+                  new QuarantineTasks(context),
                   done(discard.task())));
       case HealEffect.Compare compare -> new Comparison(compare).start();
       case HealEffect.Copy copy -> copy(copy);
@@ -165,20 +165,20 @@ final class RepairSteps {
   void share(HealEffect.Share share, boolean mayShareWhole, BlockSharing.Listener then) {
     BlockSharing.Listener onControl =
         (code, rest, whole) -> context.toControl(() -> then.onEnded(code, rest, whole));
-    ObjectKey lender = new ObjectKey(sourceSet, source.inode(share.inode()));
-    new BlockSharing(context, owner(share.task()), share, lender, onControl).start(mayShareWhole);
+    ObjectKey donor = new ObjectKey(sourceSet, source.inode(share.inode()));
+    new BlockSharing(context, owner(share.task()), share, donor, onControl).start(mayShareWhole);
   }
 
   /** Shares blocks with relatives. {@code then} gets those that need no comparison. */
-  void borrow(HealEffect.Borrow effect, BiConsumer<ErrorCode, BitSet> then) {
-    Borrowing.Source asked =
+  void reuse(HealEffect.Reuse effect, BiConsumer<ErrorCode, BitSet> then) {
+    BlockReuse.Source asked =
         (list, onReply) ->
             ask(
                 effect.inode(),
                 effect.member(),
                 Request.newBuilder().setListSharedBlocks(list),
                 onReply);
-    new Borrowing(context, owner(effect.task()), effect, asked, then).start();
+    new BlockReuse(context, owner(effect.task()), effect, asked, then).start();
   }
 
   /** Declares a half repaired object whole, as it is. */

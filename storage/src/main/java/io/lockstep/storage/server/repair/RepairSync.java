@@ -5,7 +5,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.Room;
-import io.lockstep.storage.heal.Wave;
+import io.lockstep.storage.heal.RepairBatch;
 import io.lockstep.storage.marks.Regions;
 import io.lockstep.storage.repair.Repair;
 import io.lockstep.storage.rows.DbBatch;
@@ -56,7 +56,7 @@ final class RepairSync extends RepairOperation {
     }
     // Settling is repeated if another member fails. A heal is repeated for a new mark.
     object().repair().advanceTo(owner.repair().isHeal() ? 0 : Long.MAX_VALUE);
-    if (owner.repair().isHeal() && object().sizeBytes() <= Wave.OBJECT_BYTES_MAX) {
+    if (owner.repair().isHeal() && object().sizeBytes() <= RepairBatch.OBJECT_BYTES_MAX) {
       agent.syncs().syncAmongMany(object(), listener(this::done));
     } else {
       sync(agent, this::done);

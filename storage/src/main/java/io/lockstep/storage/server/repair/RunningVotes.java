@@ -9,8 +9,8 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.DoubtedReads;
 import io.lockstep.storage.server.objects.RequestOperation;
-import io.lockstep.storage.store.Doubts;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.storage.store.UnverifiedBlocks;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -44,7 +44,7 @@ public final class RunningVotes implements DoubtedReads {
       return false;
     }
     Range range = new Range(offset, offset + length).blocks();
-    Doubts doubts = new Doubts(object);
+    UnverifiedBlocks doubts = new UnverifiedBlocks(object);
     if (doubts.within(range).isEmpty()) {
       return false;
     }

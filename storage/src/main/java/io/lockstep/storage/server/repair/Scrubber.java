@@ -12,8 +12,8 @@ import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.disk.ScrubProof;
 import io.lockstep.storage.server.disk.ScrubState;
 import io.lockstep.storage.server.objects.Listings;
-import io.lockstep.storage.server.replicas.ConfigKeeper;
-import io.lockstep.storage.store.ScrubbedElders;
+import io.lockstep.storage.server.replicas.AdoptedConfigs;
+import io.lockstep.storage.store.ScrubbedVersions;
 import io.lockstep.wire.message.ListMarksReply;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Reply;
@@ -93,7 +93,7 @@ public final class Scrubber {
   /** Whether the running scrub is to pause after its step. */
   private boolean yields;
 
-  private ScrubbedElders elders = ScrubbedElders.NONE;
+  private ScrubbedVersions olderVersions = ScrubbedVersions.NONE;
   private ObjectScrub reading;
 
   public Scrubber(DaemonContext context, Listings listings) {
@@ -155,7 +155,7 @@ public final class Scrubber {
   // ---- scrubs
 
   /** A daemon that has missed an epoch would refuse the scrub, or miss a source for its repairs. */
-  public void serve(ScrubReplicas request, ConfigKeeper configs, Consumer<Reply> then) {
+  public void serve(ScrubReplicas request, AdoptedConfigs configs, Consumer<Reply> then) {
     Runnable reply =
         () -> then.accept(Reply.newBuilder().setScrubReplicas(answer(request)).build());
     if (request.getStart()) {
@@ -269,7 +269,7 @@ public final class Scrubber {
       unstoredBytes = 0;
       flawed = false;
       provesFor = maybeBeginProof(replica);
-      elders = new ScrubbedElders(stored.inode());
+      olderVersions = new ScrubbedVersions(stored.inode());
       replica.scrub.onTrying(replica.view().epoch());
       replica.scrub.onBegun(stored);
       replica.scrub.onTotals(replica.objects.sum(), replica.bytes.sum());
@@ -382,14 +382,14 @@ public final class Scrubber {
                   maybeStoreDamage(replica);
                 }
                 if (!reading.isSound()) {
-                  elders = new ScrubbedElders(object.getInode() + 1);
+                  olderVersions = new ScrubbedVersions(object.getInode() + 1);
                 }
                 replica.scrub.onBytes((object.getSize() - 1) % ObjectScrub.STEP_BYTES + 1);
                 pause(
                     Math.max(OBJECT_BYTES, reading.stepBytes()),
                     () -> scrub(page, rest, object.getInode()));
               });
-      reading.start(from, elders);
+      reading.start(from, olderVersions);
     } else if (page.getEnd() || page.getObjectsCount() == 0) {
       end(true);
     } else {

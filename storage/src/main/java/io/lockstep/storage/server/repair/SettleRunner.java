@@ -36,7 +36,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
   private final Settler settler;
   private final RepairSteps steps;
   private boolean sharedWhole;
-  private final ComparisonTurns turns;
+  private final ComparisonQueue turns;
   private boolean hasTurn;
 
   /** Whether the object is missing here (I14). Set before the control agent hears of the seal. */
@@ -50,7 +50,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
    */
   SettleRunner(
       DaemonContext context,
-      ComparisonTurns turns,
+      ComparisonQueue turns,
       RequestOperation.Call call,
       SettleObject request,
       long fromSet,
@@ -179,7 +179,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
             });
       } else if (effect instanceof HealEffect.Compare compare
           && !copiesOther()
-          && ComparisonTurns.needsTurn(compare.blocks(), leftBytes())) {
+          && ComparisonQueue.needsTurn(compare.blocks(), leftBytes())) {
         hasTurn = true;
         turns.inTurn(() -> steps.run(effect));
       } else {

@@ -103,7 +103,7 @@ public final class Settlings {
   private final Map<SettleObject, Running> running = new HashMap<>();
   private final Map<ObjectKey, Untold> untold = new HashMap<>();
 
-  private final ComparisonTurns turns = new ComparisonTurns();
+  private final ComparisonQueue turns = new ComparisonQueue();
   private long lastTask;
   private long heldBytes;
 

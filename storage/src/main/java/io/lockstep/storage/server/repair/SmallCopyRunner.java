@@ -12,9 +12,9 @@ import io.lockstep.storage.server.disk.DaemonContext;
 import io.lockstep.storage.server.disk.DiskAgent;
 import io.lockstep.storage.server.disk.DiskOperation;
 import io.lockstep.storage.server.disk.Replica;
-import io.lockstep.storage.store.Doubts;
-import io.lockstep.storage.store.Loan;
+import io.lockstep.storage.store.SharedRange;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.storage.store.UnverifiedBlocks;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
@@ -41,7 +41,7 @@ import java.util.function.ToLongFunction;
  * <p>Confined to the control agent.
  */
 final class SmallCopyRunner {
-  /** One copy. Lent to a disk agent for each step. */
+  /** One copy. Handed to a disk agent for each step. */
   private static final class Item {
     final CopyObjects.Item asked;
     byte[] bytes = {};
@@ -185,7 +185,9 @@ final class SmallCopyRunner {
       // A new run may have lost writes of the source (P3).
       origin.checkReader(request.getFromEpoch());
       int size = item.asked.getSize();
-      if (size <= 0 || size > Limits.SMALL_COPY_BYTES || Loan.isWorthIt(context.layers(), size)) {
+      if (size <= 0
+          || size > Limits.SMALL_COPY_BYTES
+          || SharedRange.isWorthIt(context.layers(), size)) {
         throw new Outcome(ErrorCode.CONFLICT, "an object of " + size + " bytes is not small");
       }
       StoredObject source = agent.table().object(new ObjectKey(origin.set, item.from()));
@@ -193,7 +195,7 @@ final class SmallCopyRunner {
       if (source.sizeBytes() != size) {
         throw new Outcome(ErrorCode.WRONG_SIZE, "the source has " + source.sizeBytes() + " bytes");
       }
-      if (!new Doubts(source).within(Range.ALL).isEmpty()) {
+      if (!new UnverifiedBlocks(source).within(Range.ALL).isEmpty()) {
         throw new Outcome(ErrorCode.BUSY, "the members have not voted on the source yet (P37)");
       }
       if (!awaitsBytes(agent, source, 0, size)) {

@@ -15,8 +15,8 @@ import io.lockstep.storage.server.disk.ObjectTask;
 import io.lockstep.storage.server.disk.Replica;
 import io.lockstep.storage.server.objects.BallotRead;
 import io.lockstep.storage.server.objects.OwnReads;
-import io.lockstep.storage.store.Doubts;
 import io.lockstep.storage.store.StoredObject;
+import io.lockstep.storage.store.UnverifiedBlocks;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.Replies;
@@ -73,7 +73,7 @@ final class Vote {
     this.range = range;
     this.marks = object.marks();
     this.stamp = object.repair().stamp(context.nowNs());
-    new Doubts(object).within(range).forEach(part -> disputed.add(part.blocks()));
+    new UnverifiedBlocks(object).within(range).forEach(part -> disputed.add(part.blocks()));
   }
 
   /**
@@ -114,9 +114,9 @@ final class Vote {
           object -> {
             if (object.repair().stamp(context.nowNs()) == stamp
                 && context.disk(key.inode()).healRules().restoresSumsOfSource()) {
-              new Doubts(object).learn(range, sums);
+              new UnverifiedBlocks(object).learn(range, sums);
             }
-            new Doubts(object).resolve(range);
+            new UnverifiedBlocks(object).resolve(range);
             return true;
           },
           () -> then.accept(Optional.empty()));
@@ -136,7 +136,7 @@ final class Vote {
       throws Outcome {
     if (!cast.containsKey(view.member())) {
       if (object.marks().equals(marks)) {
-        throw new Doubts(object).abandon("its blocks cannot be read for a vote");
+        throw new UnverifiedBlocks(object).abandon("its blocks cannot be read for a vote");
       }
       return false;
     }
@@ -147,11 +147,12 @@ final class Vote {
           (member, reply) -> ballot(reply, index).ifPresent(it -> ballots.put(member, it)));
       Ballot own = ballots.remove(view.member());
       if (own != null) {
-        sums.putIfAbsent(at, Doubts.sumOf(own.bytes()));
+        sums.putIfAbsent(at, UnverifiedBlocks.sumOf(own.bytes()));
       }
       List<Ballot> others = List.copyOf(ballots.values());
       // An earlier vote may have ended after this one was made.
-      if (others.isEmpty() || new Doubts(object).within(new Range(at, at + BLOCK)).isEmpty()) {
+      if (others.isEmpty()
+          || new UnverifiedBlocks(object).within(new Range(at, at + BLOCK)).isEmpty()) {
         continue;
       }
       if (own != null && awaitsSettling(own, others, cast.values())) {
@@ -165,7 +166,7 @@ final class Vote {
           return false;
         }
         if (elected.limit() < length) {
-          throw new Doubts(object).abandon("it cannot read bytes that no other copy has");
+          throw new UnverifiedBlocks(object).abandon("it cannot read bytes that no other copy has");
         }
         replace(object, at, elected);
       }
@@ -212,7 +213,8 @@ final class Vote {
       LOG.debug("object {}: the other copies have replaced the block at {}", key, offset);
     } catch (Outcome e) {
       throw e.code() == ErrorCode.NO_SPACE
-          ? new Doubts(object).abandon("its disk has no room for a block that has won a vote")
+          ? new UnverifiedBlocks(object)
+              .abandon("its disk has no room for a block that has won a vote")
           : e;
     }
   }

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Walks over the replicas once after each start, slowly, and clears away what a crash or another
  * program has left. Only space depends on it: an object that is used earlier is put right when it
- * is loaded. Confined to the control agent, which lends the walk to an I/O thread for each page.
+ * is loaded. Confined to the control agent, which hands the walk to an I/O thread for each page.
  */
 public final class LeftoverSweeper {
   private static final Logger LOG = LoggerFactory.getLogger(LeftoverSweeper.class);
@@ -36,11 +36,11 @@ public final class LeftoverSweeper {
   private record Job(Replica replica, ReplicaWalk walk) {}
 
   private final DaemonContext context;
-  private final QuarantineKeeper quarantine;
+  private final QuarantineTasks quarantine;
   private final LayerSweeper sweeper;
   private final ArrayDeque<Job> jobs = new ArrayDeque<>();
 
-  public LeftoverSweeper(DaemonContext context, QuarantineKeeper quarantine, LayerSweeper sweeper) {
+  public LeftoverSweeper(DaemonContext context, QuarantineTasks quarantine, LayerSweeper sweeper) {
     this.context = context;
     this.quarantine = quarantine;
     this.sweeper = sweeper;

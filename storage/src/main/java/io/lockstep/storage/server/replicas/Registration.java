@@ -46,10 +46,10 @@ public final class Registration {
 
   private final DaemonContext context;
   private final MasterLink master;
-  private final ConfigKeeper configs;
-  private final StampKeeper stamps;
+  private final AdoptedConfigs configs;
+  private final StampRecorder stamps;
   private final DiskLog diskLog;
-  private final FreshStart fresh;
+  private final DatabaseReset fresh;
   private final String address;
   private final Supplier<List<ReplicaRow>> rows;
   private final Runnable onRegistered;
@@ -80,8 +80,8 @@ public final class Registration {
   public Registration(
       DaemonContext context,
       MasterLink master,
-      ConfigKeeper configs,
-      StampKeeper stamps,
+      AdoptedConfigs configs,
+      StampRecorder stamps,
       String address,
       Supplier<List<ReplicaRow>> rows,
       Runnable onRegistered,
@@ -92,7 +92,7 @@ public final class Registration {
     this.configs = configs;
     this.stamps = stamps;
     this.diskLog = new DiskLog(context);
-    this.fresh = new FreshStart(context);
+    this.fresh = new DatabaseReset(context);
     this.address = address;
     this.rows = rows;
     this.onRegistered = onRegistered;
@@ -137,8 +137,8 @@ public final class Registration {
   }
 
   /** Has the heartbeats name the newest metadata backup on this disk. */
-  public void reportBackupsOf(BackupKeeper keeper) {
-    backups = keeper::describe;
+  public void reportBackupsOf(BackupTasks tasks) {
+    backups = tasks::describe;
   }
 
   /** Sets who learns that the directory is an old copy, whose registration may take long. */
@@ -250,10 +250,10 @@ public final class Registration {
     }
     behind = reply.getRemembered();
     whenOld.run();
-    if (reply.hasPardon()) {
+    if (reply.hasReadmission()) {
       try {
         Outcome restart = context.db().isUnopened() ? fresh.putAside() : null;
-        stamps.onPardon(reply);
+        stamps.onReadmission(reply);
         behind = null;
         if (restart != null) {
           end(restart);

@@ -15,7 +15,7 @@ import java.util.function.Consumer;
  */
 public final class TallyReports {
   private final MasterLink master;
-  private final StampKeeper stamps;
+  private final StampRecorder stamps;
 
   /** At most one for each object that is being healed, and one for each heal. */
   private final List<Consumer<ErrorCode>> waiting = new ArrayList<>();
@@ -23,7 +23,7 @@ public final class TallyReports {
   private long loggedBatches;
   private boolean underWay;
 
-  public TallyReports(MasterLink master, StampKeeper stamps) {
+  public TallyReports(MasterLink master, StampRecorder stamps) {
     this.master = master;
     this.stamps = stamps;
   }

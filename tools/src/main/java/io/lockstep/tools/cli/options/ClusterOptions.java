@@ -32,7 +32,7 @@ public final class ClusterOptions {
 
   @Option(
       names = "--master",
-      preprocessor = SameAgain.class,
+      preprocessor = RepeatableOption.class,
       paramLabel = "HOST:PORT[,HOST:PORT...]",
       description =
           "addresses of the cluster's masters (default: from --dir, else LOCKSTEP_MASTER, else from"
@@ -41,14 +41,14 @@ public final class ClusterOptions {
 
   @Option(
       names = "--dir",
-      preprocessor = SameAgain.class,
+      preprocessor = RepeatableOption.class,
       paramLabel = "DIR",
       description = "use the cluster of the quickstart or machine that has this directory")
   private Path directory;
 
   @Option(
       names = "--secret-file",
-      preprocessor = SameAgain.class,
+      preprocessor = RepeatableOption.class,
       paramLabel = "FILE",
       description =
           "file with the cluster's secret or this machine's certificate (default: from --dir if"

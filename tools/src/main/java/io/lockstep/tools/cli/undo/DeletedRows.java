@@ -7,7 +7,7 @@ import io.lockstep.tools.cli.output.OutputOptions;
 import io.lockstep.tools.cli.output.Table;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.tools.cluster.AdminConnection;
-import io.lockstep.tools.cluster.DoomedVolumes;
+import io.lockstep.tools.cluster.VolumesToPurge;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,7 +30,7 @@ public record DeletedRows(List<VolumeRow> rows) {
       @Nullable Long expiresMs) {}
 
   public static DeletedRows of(AdminConnection connection) throws Outcome {
-    return new DeletedRows(DoomedVolumes.all(connection).rows());
+    return new DeletedRows(VolumesToPurge.all(connection).rows());
   }
 
   /** Those with this name, and this id unless it is null. Fails if there is none. */

@@ -1,7 +1,7 @@
 package io.lockstep.wire.netty.room;
 
 import io.lockstep.core.Pool;
-import io.lockstep.wire.netty.room.Turns.Turn;
+import io.lockstep.wire.netty.room.RoomQueue.Turn;
 import io.netty.util.internal.PlatformDependent;
 import java.util.List;
 
@@ -24,20 +24,20 @@ public final class Rooms {
   /** With less, a party's share would be too small for the largest frame. */
   private static final long DIRECT_BYTES_MIN = 32 << 20;
 
-  private final Turns mediumFrames;
-  private final Turns largeFrames;
-  private final Turns mediumAnswers;
-  private final Turns largeAnswers;
+  private final RoomQueue mediumFrames;
+  private final RoomQueue largeFrames;
+  private final RoomQueue mediumAnswers;
+  private final RoomQueue largeAnswers;
 
   /**
    * @param directBytes the direct memory of the process
    */
   public Rooms(long directBytes) {
     long bytes = Math.max(DIRECT_BYTES_MIN, directBytes);
-    this.mediumFrames = new Turns(Pool.MEDIUM_FRAMES.capacity(bytes));
-    this.largeFrames = new Turns(Pool.LARGE_FRAMES.capacity(bytes));
-    this.mediumAnswers = new Turns(Pool.MEDIUM_ANSWERS.capacity(bytes));
-    this.largeAnswers = new Turns(Pool.LARGE_ANSWERS.capacity(bytes));
+    this.mediumFrames = new RoomQueue(Pool.MEDIUM_FRAMES.capacity(bytes));
+    this.largeFrames = new RoomQueue(Pool.LARGE_FRAMES.capacity(bytes));
+    this.mediumAnswers = new RoomQueue(Pool.MEDIUM_ANSWERS.capacity(bytes));
+    this.largeAnswers = new RoomQueue(Pool.LARGE_ANSWERS.capacity(bytes));
   }
 
   /** The most direct memory that this process may use. */
@@ -45,14 +45,14 @@ public final class Rooms {
     return PlatformDependent.maxDirectMemory();
   }
 
-  /** See {@link Turns#ask}. */
+  /** See {@link RoomQueue#ask}. */
   public Turn forFrame(String party, int bytes, Runnable onGranted) {
     return bytes <= FREE_BYTES_MAX
         ? Turn.FREE
         : (bytes <= MEDIUM_BYTES_MAX ? mediumFrames : largeFrames).ask(party, bytes, onGranted);
   }
 
-  /** See {@link Turns#ask}. */
+  /** See {@link RoomQueue#ask}. */
   public Turn forAnswer(String party, int bytes, Runnable onGranted) {
     return bytes <= FREE_BYTES_MAX
         ? Turn.FREE
@@ -60,14 +60,14 @@ public final class Rooms {
   }
 
   public long usedBytes() {
-    return all().stream().mapToLong(Turns::usedBytes).sum();
+    return all().stream().mapToLong(RoomQueue::usedBytes).sum();
   }
 
   public int waitingCount() {
-    return all().stream().mapToInt(Turns::waitingCount).sum();
+    return all().stream().mapToInt(RoomQueue::waitingCount).sum();
   }
 
-  private List<Turns> all() {
+  private List<RoomQueue> all() {
     return List.of(mediumFrames, largeFrames, mediumAnswers, largeAnswers);
   }
 }
