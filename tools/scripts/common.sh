@@ -313,40 +313,6 @@ is_in_dist() {
   for jar in "${packaged[@]}"; do cmp -s "$jar" "$1/lib/${jar##*/}" || return 1; done
 }
 
-# Makes the class data archive of the product in $1 from what processes of every role have noted in its directory classes-VERSION,
-# as they do while it is there: starts that map the archive take half the CPU. Without enough notes, or with another one at it,
-# nothing is done.
-make_archive() {
-  local dist=$1 archive=$1/lockstep-$java_version.jsa notes=$1/classes-$java_major lists
-  lists=("$notes"/*.lst)
-  ((${#lists[@]} >= 4)) && [[ ! -e $archive ]] || return 0
-  exec 7>"$dist/archive.lock"
-  flock -n 7 || return 0
-  classes_to_archive "$dist" "${lists[@]}" >"$notes/all"
-  dump_archive "$dist" "$notes/all" || true
-  rm -rf "$notes"
-  exec 7>&-
-}
-
-# classes_to_archive PRODUCT LIST...: prints each class of the lists once. The last line of a process that still runs may be cut.
-# Adds all of our own classes, or the first write and the first recall would wait for hundreds of them.
-# Leaves out Bouncy Castle and its two users: Java archives nothing of a signed jar, but would spend seconds on the signature.
-classes_to_archive() {
-  # Java numbers the classes of each list, and refuses a number that comes twice. It also adds constants, which differ between lists.
-  { sed -sE '$d; / source: |^@cp /d; s/ id: [0-9]+$//' "${@:2}"
-    LC_ALL=C grep -aohE 'io/lockstep/[[:alnum:]/$_]+\.class' "$1"/lib/lockstep*.jar | sed 's/\.class$//'; } |
-    awk '!/^#|org\/bouncycastle\/|\/wire\/identity\/(Authority|KeyRequest)/ && !seen[$0]++'
-}
-
-# dump_archive PRODUCT CLASS-LIST: the name has the full version of Java, which ignores the archive of any other update.
-dump_archive() {
-  local archive=$1/lockstep-$java_version.jsa
-  # Only G1 can put objects into the archive, and with them the module system as it is after the start; every collector takes them.
-  # Java uses that module system only if it was archived with the launcher's native access.
-  "$java" -Xshare:dump -XX:+UseG1GC --enable-native-access=ALL-UNNAMED -XX:SharedClassListFile="$2" -XX:SharedArchiveFile="$archive.$$" \
-    -cp "$1/lib/lockstep.jar" >"$1/archive.log" 2>&1 && mv -f "$archive.$$" "$archive"
-}
-
 # unpack_native PRODUCT [MACHINE]: libraries that would be unpacked into /tmp at each start, and stay there after a kill.
 unpack_native() {
   local rocksdb=librocksdbjni-linux64.so netty=x86_64

@@ -7,7 +7,7 @@ import java.util.List;
 
 /** Commands for tests that run one of their classes in a short-lived JVM. Immutable. */
 public final class ChildJvm {
-  /** The packaged product, if the gate has named it. Its class archive halves a start. */
+  /** The packaged product, if the gate has named it. Its AOT cache halves a start. */
   private static final String PRODUCT = System.getProperty("test.product");
 
   private ChildJvm() {}
@@ -32,11 +32,11 @@ public final class ChildJvm {
     }
     String classPath = System.getProperty("java.class.path");
     if (PRODUCT != null) {
-      Path archive = Path.of(PRODUCT, "lockstep-" + System.getProperty("java.version") + ".jsa");
-      if (Files.exists(archive)) {
-        command.add("-XX:SharedArchiveFile=" + archive);
+      Path cache = Path.of(PRODUCT, "aot-" + System.getProperty("java.version"), "mount.aot");
+      if (Files.exists(cache)) {
+        command.addAll(List.of("-XX:AOTCache=" + cache, "-Xlog:aot*=off", "-Xlog:cds*=off"));
         command.add("-Djava.library.path=" + PRODUCT + "/native");
-        // Java uses an archive only if the class path begins with the one that it was made for.
+        // Java uses a cache only if the class path begins with the one that it was made for.
         classPath = PRODUCT + "/lib/lockstep.jar:" + classPath;
       }
     }

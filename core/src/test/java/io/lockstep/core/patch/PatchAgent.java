@@ -15,8 +15,8 @@ import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
 
 /**
- * A Java agent that gives a real process the classes of a patch. Unlike a changed class path, it
- * leaves the archive of classes valid, which makes a process start fast. Immutable.
+ * A Java agent that gives a real process the classes of a patch. Java ignores the AOT cache of a
+ * process with an agent, so every class passes through here. Immutable.
  */
 public final class PatchAgent implements ClassFileTransformer {
   static final String PLANTED = "planted a patch in ";

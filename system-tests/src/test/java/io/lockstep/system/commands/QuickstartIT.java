@@ -146,8 +146,8 @@ class QuickstartIT {
     for (ProcessIdentity process : running().values()) {
       Path maps = Path.of("/proc", String.valueOf(process.pid()), "maps");
       assertThat(Files.readString(maps))
-          .as("maps the class data archive")
-          .containsPattern("/lockstep-[0-9.]+\\.jsa");
+          .as("maps the AOT cache of its role")
+          .containsPattern("/aot-[0-9.]+/(master|storage|mount)\\.aot");
       Path line = Path.of("/proc", String.valueOf(process.pid()), "cmdline");
       assertThat(Files.readString(line).replace('\0', ' '))
           .as("what ps shows: no options, then the role")

@@ -31,7 +31,6 @@ import tools.jackson.databind.JsonNode;
  * the writer ENOSPC.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@Order(1) // The gate makes its class archive from the first cluster, which should be a short one.
 @Needs({ROOT, FUSE, LOOP_DEVICES})
 class FullDiskIT extends ClusterCase {
   private static final int FILE_BYTES = 4 << 20;

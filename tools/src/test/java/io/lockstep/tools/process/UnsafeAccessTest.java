@@ -17,7 +17,7 @@ class UnsafeAccessTest {
   @Timeout(600)
   void masterRefusesToStartInOneSentence(@TempDir Path top) throws Exception {
     List<String> command =
-        ChildJvm.command(Main.class, "--sun-misc-unsafe-memory-access=deny", "-Xshare:off");
+        ChildJvm.command(Main.class, "--sun-misc-unsafe-memory-access=deny", "-XX:AOTMode=off");
     command.addAll(
         List.of("master", "--data=" + top.resolve("data"), "--secret-file=" + top.resolve("none")));
     Process master = new ProcessBuilder(command).redirectErrorStream(true).start();

@@ -83,15 +83,14 @@ class JavaChoiceTest {
   }
 
   @Test
-  void fullVersionNamesTheClassArchive() throws Exception {
+  void fullVersionIsFound() throws Exception {
     String said =
         run(
             """
             echo 'JAVA_VERSION="25.0.3"' >jdk/release
-            printf '#!/bin/sh\\ntouch "${5#*=}"\\n' >jdk/bin/java
-            LOCKSTEP_JAVA=$PWD/jdk/bin/java; find_java; dump_archive . classes; echo $java_major *.jsa
+            LOCKSTEP_JAVA=$PWD/jdk/bin/java; find_java; echo $java_major $java_version
             """);
-    assertThat(said).isEqualTo("25 lockstep-25.0.3.jsa");
+    assertThat(said).isEqualTo("25 25.0.3");
   }
 
   @Test
