@@ -32,6 +32,9 @@ public final class FeatureLevel {
   /** The highest level that this software knows. A new cluster begins at it. */
   public static final int HIGHEST = SEVENTH;
 
+  /** The lowest level at which this software serves. It only migrates what is stored below. */
+  public static final int OLDEST_SERVED = SIXTH;
+
   private FeatureLevel() {}
 
   /** The level that a field stands for, which is 0 if its writer knew of no levels. */

@@ -120,7 +120,7 @@ public final class StorageDirectory implements AutoCloseable {
     Path identity = root.resolve(IDENTITY);
     UUID daemon = expectedDaemon == null ? fresh : expectedDaemon;
     long cluster = expectedCluster;
-    int level = FeatureLevel.FIRST;
+    int level = FeatureLevel.OLDEST_SERVED;
     if (Files.exists(identity)) {
       ByteBuffer content = identity(identity);
       level = FeatureLevel.of(Checksummed.version(Files.readAllBytes(identity)) - ABOVE_LEVEL);

@@ -95,7 +95,7 @@ public final class MasterClient implements Peer, AutoCloseable {
   private volatile SessionRenewal renewal;
   private volatile long session;
   private volatile long origin;
-  private volatile int level = FeatureLevel.FIRST;
+  private volatile int level = FeatureLevel.OLDEST_SERVED;
   private volatile boolean ended;
 
   /**
