@@ -15,7 +15,7 @@ public enum Question {
       begin                           heal   *         yes      STOPPED
       begin                           !heal  missing   *        YES
       begin                           !heal  !missing  *        STOPPED
-      work,finish,keep,lend           *      *         *        STOPPED
+      work,finish,keep,donate         *      *         *        STOPPED
       abandon,give_up,delete,discard  *      *         *        YES
       """),
 
@@ -32,7 +32,7 @@ public enum Question {
       begin,discard          heal   !settling  *          no       OUTDATED
       begin,discard,give_up  heal   settling   *          *        TAKEN
       give_up                heal   !settling  *          *        YES
-      abandon,delete,lend    *      *          *          *        YES
+      abandon,delete,donate  *      *          *          *        YES
       keep                   heal   *          *          *        IMPOSSIBLE
       discard,give_up        !heal  *          *          *        IMPOSSIBLE
       """),
