@@ -163,11 +163,4 @@ public final class MasterCalls {
   public int level() {
     return master.level();
   }
-
-  /** Fails with NOT_SUPPORTED until the cluster is at this feature level (P19). */
-  public void requireLevel(int level) throws Outcome {
-    if (master.level() < level) {
-      throw new Outcome(ErrorCode.NOT_SUPPORTED, "this needs feature level " + level);
-    }
-  }
 }

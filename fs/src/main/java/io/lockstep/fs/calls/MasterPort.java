@@ -33,6 +33,6 @@ public interface MasterPort {
 
   /** The feature level of the cluster, as far as it is known (P19). Does not block. */
   default int level() {
-    return FeatureLevel.FIRST;
+    return FeatureLevel.OLDEST_SERVED;
   }
 }

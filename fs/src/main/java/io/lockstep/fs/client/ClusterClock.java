@@ -106,9 +106,6 @@ final class ClusterClock implements Clock {
       if (timeNs != 0) {
         Bounds answer = new Bounds(new Bound(timeNs, nowNs), new Bound(timeNs, sentNs), nowNs);
         bounds = bounds == null ? answer : bounds.with(answer, nowNs);
-      } else if (reply.hasRenewSession()) {
-        // An older master leads. Without new answers, the bounds would drift ever further.
-        bounds = null;
       }
     }
   }
@@ -124,8 +121,8 @@ final class ClusterClock implements Clock {
   }
 
   /** Whether the master will replace this ctime, even by an earlier one. Changes nothing. */
-  boolean isCtimeReplaced(long ctimeNs, int level) {
-    return ChangeTimes.isReplaced(ctimeNs, read(false), level);
+  boolean isCtimeReplaced(long ctimeNs) {
+    return ChangeTimes.isInFuture(ctimeNs, read(false));
   }
 
   private long read(boolean shows) {

@@ -91,7 +91,6 @@ final class LostFiles {
   private void onAnswer(List<Long> inodes, List<Long> inUse, Reply reply) {
     List<FindPathsReply.Row> rows = reply.getFindPaths().getRowsList();
     if (!Replies.isOk(reply) || rows.isEmpty()) {
-      // A master before version 0.6 tells a client no paths.
       named = inodes.stream().map(inode -> LostFile.newBuilder().setInode(inode).build()).toList();
       return;
     }

@@ -2,7 +2,6 @@ package io.lockstep.fs.client;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.calls.MasterPort;
@@ -16,7 +15,6 @@ import io.lockstep.wire.SessionEvents;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.master.SessionContinuity;
 import io.lockstep.wire.message.GrowthTerms;
-import io.lockstep.wire.message.OpenInode;
 import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.Reply;
@@ -24,7 +22,6 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionKind;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
-import java.util.Collection;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
@@ -91,8 +88,6 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
 
     /** Lets the client of a session report what the mount has open, and what it does. */
     void reportThrough(MasterClient client);
-
-    Collection<Long> openInodes();
 
     boolean hasLostLocksSince(long sinceNs);
 
@@ -392,9 +387,6 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
         giveUpCourtesyState();
         succession.restart(opened.getSession());
         current = next;
-        if (next.level() < FeatureLevel.THIRD) {
-          tellOpenInodes(next);
-        }
         user.onReopened(opened, openedNs);
         between = false;
         return;
@@ -450,19 +442,6 @@ public final class MasterSession implements Peer, MasterPort, AutoCloseable {
     succession.resume(reclaimer.getSession());
     verdictNs = nowNs();
     between = false;
-  }
-
-  /** Only for older masters. Newer ones ask for them with the renewals. */
-  private void tellOpenInodes(MasterClient client) {
-    for (long inode : user.openInodes()) {
-      try {
-        OpenInode open = OpenInode.newBuilder().setInode(inode).build();
-        client.ask(Request.newBuilder().setOpenInode(open).build(), TRY_NS);
-      } catch (Outcome e) {
-        // The file was deleted while the master knew of no session that had it open.
-        LOG.info("inode {} is open no more: {}", inode, e.getMessage());
-      }
-    }
   }
 
   /** Forwards the events of the current session only. Confined to the agent. */

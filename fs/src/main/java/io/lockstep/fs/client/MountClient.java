@@ -1,6 +1,5 @@
 package io.lockstep.fs.client;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.core.Totals;
@@ -30,7 +29,6 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetEpoch;
 import java.io.IOException;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -103,8 +101,7 @@ public final class MountClient {
             opened,
             session.threads.waits(),
             rules.lockSeam());
-    files.useClusterClock(
-        session.clock, ctimeNs -> session.clock.isCtimeReplaced(ctimeNs, session.level()));
+    files.useClusterClock(session.clock, session.clock::isCtimeReplaced);
     this.locks =
         new FileLocks(
             session,
@@ -123,12 +120,12 @@ public final class MountClient {
     session.call(request, Times.DEFAULT.memberCallNs(), (_, payload) -> payload.release());
   }
 
-  /** The options for a mount of this directory, as far as volume and feature level allow them. */
+  /** The options for a mount of this directory. */
   public VfsOptions options(long root, boolean relatime) {
     return VfsOptions.of(opened.getVolume(), root)
         .withOperationNs(times.operationNs())
         .withAcls(opened.getAcls())
-        .withRelatime(relatime && session.level() >= FeatureLevel.SECOND);
+        .withRelatime(relatime);
   }
 
   /** Builds the vfs. From now on the parts get the events of the session. Call this once. */
@@ -166,7 +163,7 @@ public final class MountClient {
   }
 
   private void limitShortcuts(ShortcutNotes notes) {
-    notes.serve(session::level, queue, this::holdsAny);
+    notes.serve(queue, this::holdsAny);
     names.allow(notes);
     locks.allow(notes);
   }
@@ -297,11 +294,6 @@ public final class MountClient {
       client.setWaiting(MountClient.this::describeWaiting);
       client.setLostFiles(MountClient.this::describeLostFiles);
       client.setActivity(() -> Optional.of(Totals.sum(vfs.operations().totals().values())));
-    }
-
-    @Override
-    public Collection<Long> openInodes() {
-      return vfs.openInodes();
     }
 
     @Override

@@ -1,12 +1,10 @@
 package io.lockstep.fs.fuse;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.fuse.CallerRights.Change;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.vfs.Vfs;
-import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Owner;
 import io.lockstep.wire.posix.Rights;
@@ -39,7 +37,7 @@ final class AllowedChanges {
   void run(FuseRequest request, Change change, Predicate<Owner> keepsSetgid, Action action)
       throws Outcome {
     Owner checked = caches.owners().checkedAgainst(request.pid(), request.node());
-    if (checked != null && tryFor(request, checked, change, keepsSetgid.test(checked), action)) {
+    if (checked != null && tryFor(checked, keepsSetgid.test(checked), action)) {
       return;
     }
     CallerRights rights = request.rights();
@@ -54,27 +52,9 @@ final class AllowedChanges {
   }
 
   /** Makes the change if the inode has this owner. */
-  boolean tryFor(
-      FuseRequest request, Owner owner, Change change, boolean keepsSetgid, Action action)
-      throws Outcome {
-    if (vfs.level() >= FeatureLevel.THIRD) {
-      Caller acting = keepsSetgid ? CallerRights.ROOT : Rights.NOBODY;
-      return tryAs(acting.toBuilder().setAllowedFor(owner).build(), action);
-    }
-    // An older master checks no condition. It does refuse a user who is no longer the owner.
-    if (!Rights.matches(owner, attributes(request))) {
-      return false;
-    }
-    Caller.Builder acting = Rights.NOBODY.toBuilder().setUid(owner.getUid());
-    if (change != Change.OWNER && change != Change.CAPABILITY) {
-      return tryAs((keepsSetgid ? acting.setGid(owner.getGid()) : acting).build(), action);
-    }
-    CallerRights rights = request.rights();
-    boolean plainOwner =
-        change == Change.OWNER
-            && rights.caller().getUid() == owner.getUid()
-            && !rights.mayChange(owner, change);
-    return tryAs(plainOwner ? rights.caller() : CallerRights.ROOT, action);
+  static boolean tryFor(Owner owner, boolean keepsSetgid, Action action) throws Outcome {
+    Caller acting = keepsSetgid ? CallerRights.ROOT : Rights.NOBODY;
+    return tryAs(acting.toBuilder().setAllowedFor(owner).build(), action);
   }
 
   private boolean tryByOwnRights(
@@ -82,9 +62,9 @@ final class AllowedChanges {
     if (rights.mayChangeAll(change) && rights.hasEverywhere(CallerRights.CAP_FSETID)) {
       return tryAs(CallerRights.ROOT, action);
     }
-    Owner owner = Rights.ownerOf(attributes(request));
+    Owner owner = Rights.ownerOf(vfs.attributes(caches.inode(request.node())));
     if (rights.mayChange(owner, change)) {
-      return tryFor(request, owner, change, rights.keepsSetgid(owner), action);
+      return tryFor(owner, rights.keepsSetgid(owner), action);
     }
     // The master takes user 0 for one with all capabilities.
     boolean overrated = Rights.isRoot(rights.caller()) && owner.getUid() != 0;
@@ -93,10 +73,6 @@ final class AllowedChanges {
             ? rights.caller().toBuilder().setUid(Rights.NOBODY.getUid()).build()
             : rights.caller(),
         action);
-  }
-
-  private Attributes attributes(FuseRequest request) throws Outcome {
-    return vfs.attributes(caches.inode(request.node()));
   }
 
   /** False if the caller lacks the right. */

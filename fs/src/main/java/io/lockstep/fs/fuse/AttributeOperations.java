@@ -92,10 +92,8 @@ final class AttributeOperations {
       throw new Outcome(ErrorCode.NOT_PERMITTED, "only the owner may remove setuid");
     }
     AttributeChange same = new AttributeChange().uid(file.getUid());
-    if (!allowed.tryFor(
-        request,
+    if (!AllowedChanges.tryFor(
         owner,
-        Change.OTHER,
         (lost & Inodes.SETGID) == 0,
         caller -> reply(t, set(t, caller, Files.NO_HANDLE, same)))) {
       // Another mount's chmod or chown came between, and counts as the later one.

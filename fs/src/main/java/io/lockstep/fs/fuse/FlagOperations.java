@@ -1,7 +1,6 @@
 package io.lockstep.fs.fuse;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.vfs.AttributeChange;
@@ -46,7 +45,7 @@ final class FlagOperations {
     InodeFlags asked = decode(request);
     long inode = caches.inode(request.node());
     if (!asked.equals(InodeFlags.of(vfs.attributes(inode)))) {
-      if (!asked.areSupported() || vfs.level() < FeatureLevel.FOURTH) {
+      if (!asked.areSupported()) {
         throw new Outcome(ErrorCode.NOT_SUPPORTED, "flags " + asked.bits() + " cannot be stored");
       }
       // The kernel asks for no capability if it has just read these very flags. But another mount

@@ -2,7 +2,6 @@ package io.lockstep.fs.fuse;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.kernel.DirectoryOffsets;
 import io.lockstep.fs.kernel.HeldNodes;
@@ -307,16 +306,13 @@ final class FuseOperations {
   }
 
   private void list(FuseRequest in, Directories.Sink sink) throws Outcome {
-    // Until then, a mount of release 0.5 may take over, and would misread a shifted offset.
-    boolean shifts = !vfs.options().hasHandover() || vfs.level() >= FeatureLevel.SIXTH;
     vfs.directories()
         .read(
             in.handle(),
             DirectoryOffsets.cursor(in.offset()),
             false,
             (name, inode, type, next, attributes) ->
-                sink.onEntry(
-                    name, inode, type, shifts ? DirectoryOffsets.offset(next) : next, attributes));
+                sink.onEntry(name, inode, type, DirectoryOffsets.offset(next), attributes));
   }
 
   void releasedir(FuseThread t, FuseRequest in) throws Outcome {

@@ -120,7 +120,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   /** Mounts and begins to serve. */
   void open() throws MountFailed {
-    // Commands and successors of earlier releases do not know the type of a mount with a device.
+    // Commands and successors of version 0.6 do not know the type of a mount with a device.
     boolean mayHaveDevice = vfs.level() >= FeatureLevel.SEVENTH;
     Mounter.Mounted mounted =
         Mounter.mount(options, mayHaveDevice ? Optional.of(journal.syncNotes()) : Optional.empty());
@@ -204,7 +204,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private void serveInit(FuseRequest request) {
     writesBackBeforeBypass = InitReply.offersDirectMappings(request);
     int readsMax = readsMax(options.threadsMax());
-    device.answer(request.unique(), InitReply.to(request, vfs.options(), vfs.level(), readsMax));
+    device.answer(request.unique(), InitReply.to(request, vfs.options(), readsMax));
     // Only now, because the answer makes the kernel lower its read-ahead, which the mount raises.
     initialized.countDown();
   }

@@ -1,7 +1,6 @@
 package io.lockstep.fs.fuse;
 
 import com.kenai.jffi.PageManager;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.fs.vfs.VfsOptions;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -9,7 +8,8 @@ import java.nio.ByteOrder;
 /**
  * Writes the answer to FUSE_INIT, the first request of the kernel. It takes those of the offered
  * features that the mount wants. The answer holds for the life of the connection, so also for each
- * successor of this process (P17).
+ * successor of this process (P17). A successor must not rely on these features, because the mount
+ * may have begun under a version that asked for fewer.
  *
  * <pre>
  *   fuse_init_out  major 4 | minor 4 | max_readahead 4 | flags 4 | max_background 2 |
@@ -86,7 +86,8 @@ final class InitReply {
           | ASYNC_DIO
           | PARALLEL_DIROPS
           | MAX_PAGES
-          | HANDLE_KILLPRIV_V2;
+          | HANDLE_KILLPRIV_V2
+          | SETXATTR_EXT;
 
   /** The kernel reads ahead only as long as fewer buffered reads than this are under way. */
   private static final int CONGESTION_THRESHOLD = 48;
@@ -100,14 +101,11 @@ final class InitReply {
   /**
    * The answer without its header.
    *
-   * @param level the feature level of the cluster
    * @param readsMax how many asynchronous requests the kernel may have under way
    */
-  static byte[] to(KernelRequest init, VfsOptions options, int level, int readsMax) {
-    // Below that level, a successor may be of a release that knows none of these (P17).
-    boolean knowsAll = !options.hasHandover() || level >= FeatureLevel.THIRD;
-    int flags = init.offeredFlags() & wanted(options, knowsAll);
-    int wanted2 = DIRECT_IO_ALLOW_MMAP | HAS_SYNCFS | (knowsAll ? ALLOW_IDMAP : 0);
+  static byte[] to(KernelRequest init, VfsOptions options, int readsMax) {
+    int flags = init.offeredFlags() & wanted(options);
+    int wanted2 = DIRECT_IO_ALLOW_MMAP | HAS_SYNCFS | ALLOW_IDMAP;
     return ByteBuffer.allocate(BYTES)
         .order(ByteOrder.nativeOrder())
         .putInt(MAJOR)
@@ -124,11 +122,9 @@ final class InitReply {
         .array();
   }
 
-  private static int wanted(VfsOptions options, boolean knowsAll) {
+  private static int wanted(VfsOptions options) {
     int listings = DO_READDIRPLUS | (options.isSnapshot() ? 0 : READDIRPLUS_AUTO);
-    return WANTED
-        | (options.acls() ? POSIX_ACL_AND_DONT_MASK : 0)
-        | (knowsAll ? listings | SETXATTR_EXT : 0);
+    return WANTED | (options.acls() ? POSIX_ACL_AND_DONT_MASK : 0) | listings;
   }
 
   /** Such a kernel also writes dirty pages back before a read or write bypasses them. */

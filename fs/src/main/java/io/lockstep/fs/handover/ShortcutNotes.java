@@ -1,14 +1,12 @@
 package io.lockstep.fs.handover;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.calls.Shortcuts;
 import io.lockstep.fs.vfs.KernelCacheTimeouts;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
-import java.util.function.IntSupplier;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +35,6 @@ public final class ShortcutNotes implements Shortcuts {
   private final Object lock = new Object();
 
   // Set once, before the first request.
-  private IntSupplier level = () -> FeatureLevel.FIRST;
   private BooleanSupplier holdsAny = () -> false;
 
   /** Null with {@code names=sync}, which holds nothing. */
@@ -68,14 +65,12 @@ public final class ShortcutNotes implements Shortcuts {
   }
 
   /**
-   * Begins to allow shortcuts, and gives the queue what the predecessor's queue knew.
+   * Gives the queue what the predecessor's queue knew.
    *
    * @param changes null = the user has not chosen {@code names=behind}
    * @param anyHeld whether the mount holds anything now
    */
-  public void serve(
-      IntSupplier featureLevel, @Nullable ChangeQueue changes, BooleanSupplier anyHeld) {
-    level = featureLevel;
+  public void serve(@Nullable ChangeQueue changes, BooleanSupplier anyHeld) {
     holdsAny = anyHeld;
     queue = changes == null ? null : new QueueNotes(queueMemory, changes);
   }
@@ -116,10 +111,6 @@ public final class ShortcutNotes implements Shortcuts {
 
   @Override
   public boolean tryLend() {
-    // Below that level, a successor may be of a release that does not wait.
-    if (level.getAsInt() < FeatureLevel.FIFTH) {
-      return false;
-    }
     synchronized (lock) {
       if (!refusing) {
         cacheTimeoutsEndNs.set(nowNs.getAsLong() + KernelCacheTimeouts.CACHED_ENTRY_NS_MAX);

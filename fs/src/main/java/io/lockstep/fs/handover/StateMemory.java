@@ -124,7 +124,7 @@ final class StateMemory {
         index, memory.slice(HEADER_BYTES + index * RequestSlot.BYTES, RequestSlot.BYTES));
   }
 
-  /** Releases before 0.5 do not map this part. */
+  /** All zeros if no earlier process has taken a shortcut. */
   ByteBuffer shortcuts() {
     return memory.slice(SHORTCUTS_OFFSET, ShortcutNotes.BYTES);
   }

@@ -2,7 +2,6 @@ package io.lockstep.fs.snapshots;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -78,7 +77,6 @@ public final class SnapshotChanges {
    * @param baseFile 0 = an empty file
    */
   public Difference diff(long baseFile, long targetFile, long offset) throws Outcome {
-    master.requireLevel(FeatureLevel.SIXTH);
     while (true) {
       StoredPiece target = StoredPiece.find(master, targetFile, offset);
       StoredPiece base =
@@ -153,7 +151,6 @@ public final class SnapshotChanges {
    * @param offset a multiple of 1 MiB
    */
   public Digests digest(long file, long offset, long end) throws Outcome {
-    master.requireLevel(FeatureLevel.SIXTH);
     if (!SnapshotTree.contains(file)) {
       return reader.read(file, offset, end);
     }

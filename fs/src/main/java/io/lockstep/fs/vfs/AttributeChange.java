@@ -68,7 +68,6 @@ public final class AttributeChange {
     return this;
   }
 
-  /** From feature level 4 on. */
   public AttributeChange flags(InodeFlags value) {
     flags = value;
     return this;

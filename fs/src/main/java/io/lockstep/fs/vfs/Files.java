@@ -2,7 +2,6 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Pool;
@@ -154,7 +153,6 @@ public final class Files {
   /** O_TMPFILE: creates a file without a name. {@link Vfs#link} can give it one. */
   public Created createTemporary(Caller caller, long parent, int permissions, OpenMode mode)
       throws Outcome {
-    master.requireLevel(FeatureLevel.SECOND);
     return create(
         CreateInode.newBuilder()
             .setParent(parent)

@@ -69,7 +69,7 @@ public record VfsOptions(
 
   /**
    * Whether the mount outlives its process (P17). It then lends and holds only what it has noted
-   * for a successor, and uses no request that an older successor may not know.
+   * for a successor.
    */
   public boolean hasHandover() {
     return process != 0;

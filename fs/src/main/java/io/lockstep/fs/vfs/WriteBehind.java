@@ -330,7 +330,7 @@ final class WriteBehind {
 
   private void maybeReplaceCtime(Attributes.Builder inode, ApplyChanges.Change.Builder change) {
     long ctimeNs = Convert.nanos(inode.getCtime());
-    if (ChangeTimes.isReplaced(ctimeNs, change.getWallTimeNs(), master.level())) {
+    if (ChangeTimes.isInFuture(ctimeNs, change.getWallTimeNs())) {
       inode.setCtime(timeOf(change));
     }
   }

@@ -2,7 +2,6 @@ package io.lockstep.fs.vfs;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.calls.Contents;
@@ -147,16 +146,10 @@ final class XattrCalls {
   /** Returns null for a name that the master keeps apart from the attributes. */
   private @Nullable InlineXattr checkName(ByteString name) throws Outcome {
     InlineXattr inline = InlineXattr.named(name);
-    if (inline == InlineXattr.CAPABILITY) {
-      master.requireLevel(FeatureLevel.SECOND);
+    if (inline == InlineXattr.CAPABILITY || (inline != null && acls)) {
       return inline;
     }
-    if (inline != null && acls) {
-      return inline;
-    }
-    if (name.startsWith(SECURITY)) {
-      master.requireLevel(FeatureLevel.THIRD);
-    } else if (!name.startsWith(USER) && !name.startsWith(TRUSTED)) {
+    if (!name.startsWith(SECURITY) && !name.startsWith(USER) && !name.startsWith(TRUSTED)) {
       throw new Outcome(ErrorCode.NOT_SUPPORTED, "no such extended attributes are kept");
     }
     if (name.equals(USER) || name.equals(TRUSTED) || name.equals(SECURITY)) {

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Clock;
 import io.lockstep.core.patch.Patch;
-import io.lockstep.wire.message.RenewSessionReply;
 import io.lockstep.wire.message.Reply;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -102,14 +101,5 @@ class ClusterClockTest implements Clock {
     leaderNs -= 500 * MS;
     ask(MS, MS);
     assertThat(clock.wallTimeNs()).isEqualTo(beforeNs + 1);
-  }
-
-  @Test
-  void underAnOlderLeaderTheOwnClockCounts() {
-    ownAheadNs = -HOUR;
-    assertThat(ask(MS, MS)).isEqualTo(clock.wallTimeNs());
-    clock.onAnswer(
-        nowNs, Reply.newBuilder().setRenewSession(RenewSessionReply.newBuilder()).build());
-    assertThat(clock.wallTimeNs()).isEqualTo(wallTimeNs());
   }
 }

@@ -2,14 +2,13 @@ package io.lockstep.fs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.fs.vfs.VfsOptions;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 
-/** The answers are those that earlier releases gave through libfuse 2, so they can take over. */
+/** The answers must stay such that the last release can take over. */
 class InitReplyTest {
   private static final VfsOptions OPTIONS = VfsOptions.of(1, 1).withAcls(true);
   private static final int READS_MAX = 448;
@@ -23,7 +22,7 @@ class InitReplyTest {
   }
 
   private static String answer(KernelRequest init, int readsMax) {
-    byte[] answer = InitReply.to(init, OPTIONS, FeatureLevel.THIRD, readsMax);
+    byte[] answer = InitReply.to(init, OPTIONS, readsMax);
     assertThat(answer).hasSize(64).endsWith(new byte[28]);
     // The hexadecimal digits of each word, but for those that depend on the size of a page.
     String digits = HexFormat.of().formatHex(answer);

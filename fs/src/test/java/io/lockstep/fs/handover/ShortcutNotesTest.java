@@ -2,7 +2,6 @@ package io.lockstep.fs.handover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.behind.BehindRules;
@@ -28,7 +27,7 @@ class ShortcutNotesTest {
 
   private ShortcutNotes startProcess(ChangeQueue queue) {
     ShortcutNotes started = new ShortcutNotes(memory, time::nowNs, unanswered::add);
-    started.serve(() -> FeatureLevel.HIGHEST, queue, () -> holdsAny.getAsBoolean());
+    started.serve(queue, () -> holdsAny.getAsBoolean());
     return started;
   }
 

@@ -369,7 +369,7 @@ class VfsTest {
     assertThat(vfs.getXattr(inode, name("user.a"))).isEqualTo(value);
     assertThat(vfs.listXattr(ROOT, inode)).containsExactly(name("user.a"));
     int before = master.asked(BodyCase.GET_XATTR);
-    assertThat(codeOf(() -> vfs.getXattr(inode, name("security.capability"))))
+    assertThat(codeOf(() -> vfs.getXattr(inode, name("system.other"))))
         .isEqualTo(ErrorCode.NOT_SUPPORTED);
     assertThat(codeOf(() -> vfs.getXattr(inode, name("user."))))
         .isEqualTo(ErrorCode.INVALID_ARGUMENT);

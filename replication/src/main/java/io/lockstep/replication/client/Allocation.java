@@ -66,12 +66,7 @@ final class Allocation implements ZeroSteps.Target {
     AllocateObject.Builder plain = what.toBuilder().setZeroRange(false);
     for (long at = range.offset(); at < range.end(); at += Limits.RESERVED_AT_ONCE_BYTES_MAX) {
       Range step = range.narrowedTo(at, at + Limits.RESERVED_AT_ONCE_BYTES_MAX);
-      boolean reserved =
-          execute(plain.setReserveEnd(at == range.offset() ? range.end() : step.end()), step);
-      if (!reserved && step.end() < range.end()) {
-        execute(plain.clearReserveEnd(), range);
-        return;
-      }
+      execute(plain.setReserveEnd(at == range.offset() ? range.end() : step.end()), step);
     }
   }
 
@@ -85,8 +80,7 @@ final class Allocation implements ZeroSteps.Target {
     execute(what.toBuilder().setReserveEnd(what.getPunchHole() ? 0 : step.end()), step);
   }
 
-  /** Returns whether the members have reserved the range. Below feature level 3, they do not. */
-  private boolean execute(AllocateObject.Builder request, Range step) throws Outcome {
+  private void execute(AllocateObject.Builder request, Range step) throws Outcome {
     Allocate allocate =
         new Allocate(
             content.file(),
@@ -95,6 +89,5 @@ final class Allocation implements ZeroSteps.Target {
     content.perform(allocate);
     claim.onCounted(allocate.reservedBytes());
     content.file().shared().session().onProgress();
-    return allocate.reservedBytes() >= 0;
   }
 }

@@ -276,7 +276,7 @@ final class InodeContent implements FileContent {
     }
     file.pages().countUse();
     file.shared().closed().onGrowing(file.buffer().inode());
-    if (offset > pieces.sizeMax() - source.remaining()) {
+    if (offset > Limits.LARGE_FILE_BYTES_MAX - source.remaining()) {
       throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
     }
 
@@ -424,7 +424,7 @@ final class InodeContent implements FileContent {
   @Override
   public Attributes setAttributes(SetAttributes request, Descriptor descriptor) throws Outcome {
     if (request.hasSize()) {
-      if (request.getSize() < 0 || request.getSize() > pieces.sizeMax()) {
+      if (request.getSize() < 0 || request.getSize() > Limits.LARGE_FILE_BYTES_MAX) {
         throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
       }
       return truncate(request, descriptor);
@@ -517,7 +517,7 @@ final class InodeContent implements FileContent {
     if (offset < 0 || length <= 0) {
       throw new Outcome(ErrorCode.INVALID_ARGUMENT, "offset " + offset + ", length " + length);
     }
-    if (offset > pieces.sizeMax() - length) {
+    if (offset > Limits.LARGE_FILE_BYTES_MAX - length) {
       throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
     }
     file.shared().closed().onGrowing(file.buffer().inode());

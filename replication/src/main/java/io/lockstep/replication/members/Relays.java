@@ -1,7 +1,6 @@
 package io.lockstep.replication.members;
 
 import io.lockstep.core.Agent;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.replication.members.Staging.State;
@@ -82,7 +81,7 @@ final class Relays {
    * @param onSettled runs when the staging is no longer under way, but not before this returns
    */
   @Nullable Staging maybeStage(long set, Payload payload, Runnable onSettled) {
-    if (session.growth().getLevel() < FeatureLevel.FIFTH || isPaused(set)) {
+    if (isPaused(set)) {
       return null;
     }
     List<Member> chain = chain(members.configs().view(set));

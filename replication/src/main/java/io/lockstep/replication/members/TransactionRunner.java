@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -268,16 +269,15 @@ public final class TransactionRunner {
     }
     unansweredNs.putIfAbsent(send.member(), session.nowNs());
     Request request = message.request(send.epoch(), send.absent());
-    WriteBundler.Lease needed =
-        new WriteBundler.Lease(
-            message::hasLostItsLease, () -> lease != null && lease.isSuspended());
+    BooleanSupplier suspended = () -> lease != null && lease.isSuspended();
     Consumer<Reply> then = reply -> unlessPaused(() -> onReply(send, reply));
     Staging staging = message.staging();
     routes.put(
         send.member(),
         staging != null
-            ? bundler.callStaged(configs.view(set), send.member(), request, staging, needed, then)
-            : bundler.call(configs.view(set), send.member(), request, payload, needed, then));
+            ? bundler.callStaged(
+                configs.view(set), send.member(), request, staging, suspended, then)
+            : bundler.call(configs.view(set), send.member(), request, payload, suspended, then));
   }
 
   private void armOverdue() {

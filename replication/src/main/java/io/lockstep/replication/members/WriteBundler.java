@@ -1,10 +1,8 @@
 package io.lockstep.replication.members;
 
-import io.lockstep.core.ErrorCode;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
 import io.lockstep.wire.Payload;
-import io.lockstep.wire.Replies;
 import io.lockstep.wire.WriteBundle;
 import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.Reply;
@@ -21,9 +19,6 @@ import java.util.function.Consumer;
  * WriteBundle}. Such a write waits for the tasks that are in the agent's inbox already, and never
  * for a timer. No request overtakes an earlier one in the same lane.
  *
- * <p>A daemon of an older version refuses each bundle, and then gets its writes one by one. That is
- * a retry like any other: it needs a valid lease (P13).
- *
  * <p>Confined to the replication agent.
  */
 final class WriteBundler {
@@ -35,10 +30,8 @@ final class WriteBundler {
   /** A lane to a member, as one configuration of its set shows it. */
   private record Target(long set, long epoch, int member, int lane) {}
 
-  /** The lease that a request needs. Any thread may ask whether it is suspended (P33). */
-  record Lease(BooleanSupplier lost, BooleanSupplier suspended) {}
-
-  private record Call(Request request, Payload payload, Lease lease, Consumer<Reply> onReply) {}
+  private record Call(
+      Request request, Payload payload, BooleanSupplier suspended, Consumer<Reply> onReply) {}
 
   private static final class Bundle {
     final Members.Route route;
@@ -65,6 +58,7 @@ final class WriteBundler {
    * Calls a member. {@code onReply} runs on the agent, after this has returned.
    *
    * @param payload the caller keeps its own reference
+   * @param suspended whether the request's lease is suspended (P33). Any thread may ask it.
    * @return the way that the call takes
    */
   Members.Route call(
@@ -72,10 +66,10 @@ final class WriteBundler {
       int member,
       Request request,
       Payload payload,
-      Lease lease,
+      BooleanSupplier suspended,
       Consumer<Reply> onReply) {
     Members.Route route = members.route(view, member, request, payload.sizeBytes());
-    Call call = new Call(request, payload.retain(), lease, route.onEnded().andThen(onReply));
+    Call call = new Call(request, payload.retain(), suspended, route.onEnded().andThen(onReply));
     if (!mayShare(call)) {
       sendGathered();
       sendAlone(route, call);
@@ -100,14 +94,14 @@ final class WriteBundler {
       int member,
       Request request,
       Staging staging,
-      Lease lease,
+      BooleanSupplier suspended,
       Consumer<Reply> onReply) {
     if (!relays.tryUse(staging, member)) {
-      return call(view, member, request, staging.payload, lease, onReply);
+      return call(view, member, request, staging.payload, suspended, onReply);
     }
     Members.Route route = members.route(view, member, request, 0);
     Call call =
-        new Call(request, staging.payload.retain(), lease, route.onEnded().andThen(onReply));
+        new Call(request, staging.payload.retain(), suspended, route.onEnded().andThen(onReply));
     BooleanSupplier mayRepeat = mayRepeat(call);
     sendGathered();
     members.callStaged(
@@ -160,24 +154,16 @@ final class WriteBundler {
         new Call(
             WriteBundle.request(parts),
             WriteBundle.payload(parts),
-            new Lease(
-                () -> false,
-                () -> bundle.calls.stream().anyMatch(call -> call.lease.suspended.getAsBoolean())),
+            () -> bundle.calls.stream().anyMatch(call -> call.suspended.getAsBoolean()),
             reply -> onAnswered(bundle, reply));
     sendAlone(bundle.route, whole);
   }
 
   private void onAnswered(Bundle bundle, Reply reply) {
-    ErrorCode code = Replies.code(reply);
-    boolean unsupported = code == ErrorCode.BAD_REQUEST || code == ErrorCode.NOT_PERMITTED;
     for (int i = 0; i < bundle.calls.size(); i++) {
       Call call = bundle.calls.get(i);
-      if (unsupported && !call.lease.lost.getAsBoolean()) {
-        sendAlone(bundle.route, call);
-      } else {
-        call.payload.release();
-        call.onReply.accept(WriteBundle.replyTo(i, reply));
-      }
+      call.payload.release();
+      call.onReply.accept(WriteBundle.replyTo(i, reply));
     }
   }
 
@@ -188,7 +174,7 @@ final class WriteBundler {
   private BooleanSupplier mayRepeat(Call call) {
     // A later renewal proves nothing: the lease of this write may have ended before it (P13).
     long leasedUntilNs = session.nowNs() + session.leaseLeftNs();
-    return () -> session.nowNs() - leasedUntilNs < 0 && !call.lease.suspended.getAsBoolean();
+    return () -> session.nowNs() - leasedUntilNs < 0 && !call.suspended.getAsBoolean();
   }
 
   /** By any thread. */

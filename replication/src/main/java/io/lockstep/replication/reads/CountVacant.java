@@ -46,7 +46,7 @@ final class CountVacant extends LockOp<Long> {
           payload.release();
           if (code.isOk()) {
             count.onReply(reply);
-            // An older daemon tells the next hole instead.
+            // A daemon that cannot count them tells the next hole instead.
             result.complete(
                 reply.getSeekObject().getOffset() >= at + length ? 0 : count.vacantBytes());
           } else {

@@ -1,6 +1,5 @@
 package io.lockstep.replication.segments;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Scope;
@@ -62,7 +61,7 @@ final class HeldLayout implements Scope {
     GrowthTerms terms = terms();
     return FileLayout.newBuilder()
         .setHeadBytes(headBytes(head.buffer().size(), terms))
-        .setSegmentBytes(withinPiece(terms.getSegmentBytes(), terms))
+        .setSegmentBytes(withinPiece(terms.getSegmentBytes()))
         .setTail(0)
         .build();
   }
@@ -93,7 +92,9 @@ final class HeldLayout implements Scope {
   /** See {@link Scope#place}, for the piece that begins at {@code base}. */
   long place(FileLayout layout, long base, long offset, long length, long size) {
     long at = offset >= 0 ? offset : Math.max(size, layout.getFloor() - base);
-    long limit = Math.min(Math.min(room(layout), Layouts.piece(layout, base).end()), sizeMax());
+    long limit =
+        Math.min(
+            Math.min(room(layout), Layouts.piece(layout, base).end()), Limits.LARGE_FILE_BYTES_MAX);
     return base + at + length <= limit ? at : -1;
   }
 
@@ -112,21 +113,12 @@ final class HeldLayout implements Scope {
     return logged == null && newEnd <= headBytes(size, terms());
   }
 
-  long sizeMax() {
-    return hasFourthLevel() ? Limits.LARGE_FILE_BYTES_MAX : Limits.FILE_BYTES_MAX;
-  }
-
-  boolean hasFourthLevel() {
-    return terms().getLevel() >= FeatureLevel.FOURTH;
-  }
-
   private static long headBytes(long size, GrowthTerms terms) {
-    return withinPiece(Layouts.headBytes(size, terms.getSegmentBytes()), terms);
+    return withinPiece(Layouts.headBytes(size, terms.getSegmentBytes()));
   }
 
-  /** Below feature level 4, the file ends before any of its pieces is too long. */
-  private static long withinPiece(long bytes, GrowthTerms terms) {
-    return terms.getLevel() < FeatureLevel.FOURTH ? bytes : Math.min(bytes, Limits.FILE_BYTES_MAX);
+  private static long withinPiece(long bytes) {
+    return Math.min(bytes, Limits.FILE_BYTES_MAX);
   }
 
   private GrowthTerms terms() {

@@ -165,9 +165,7 @@ final class Reshape {
     long earlier =
         SegmentTruncations.countBefore(
             layout.get(), SegmentTruncations.offset(layout.get(), floor));
-    return layout.hasFourthLevel()
-        && earlier < SegmentTruncations.MAX
-        && (earlier < SMALL_CUTS_MAX || exceedsOneStep(floor));
+    return earlier < SegmentTruncations.MAX && (earlier < SMALL_CUTS_MAX || exceedsOneStep(floor));
   }
 
   private boolean exceedsOneStep(long floor) throws Outcome {

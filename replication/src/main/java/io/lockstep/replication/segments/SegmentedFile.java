@@ -108,11 +108,6 @@ public final class SegmentedFile {
     return sought.offset();
   }
 
-  /** The size that no change may exceed. Never blocks. */
-  public long sizeMax() {
-    return layout.sizeMax();
-  }
-
   /** Under the latest lease. Never blocks. */
   public long size() {
     return layout.size();

@@ -1,6 +1,7 @@
 package io.lockstep.replication.segments;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.core.coverage.RareBranch;
@@ -76,7 +77,7 @@ record SegmentedWrite(
     checkEnd();
     Reshape reshape = Reshape.begin(call, begun);
     long at = offset < 0 ? file.layout().size() : offset;
-    if (at > file.layout().sizeMax() - bytes.remaining()) {
+    if (at > Limits.LARGE_FILE_BYTES_MAX - bytes.remaining()) {
       throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
     }
     if (offset < 0) {

@@ -303,7 +303,7 @@ public final class MountSession {
     life.onEnded();
   }
 
-  /** How many leases the mount may keep unused (P20); 0 below feature level 2. */
+  /** How many leases the mount may keep unused (P20). */
   public int leaseBudget() {
     return leaseBudget;
   }

@@ -18,7 +18,7 @@ public final class Allocate extends LockOp<Void> {
   private final FileWrites file;
   private final AllocateObject what;
   private final Descriptor.Begun begun;
-  private volatile long reservedBytes = -1;
+  private volatile long reservedBytes;
 
   /**
    * @param what the request, without its context
@@ -81,10 +81,7 @@ public final class Allocate extends LockOp<Void> {
     }
   }
 
-  /**
-   * By any thread, when it is done. The bytes that it has added to the file's blocks; -1 = the
-   * members do not reserve.
-   */
+  /** By any thread, when it is done. The bytes that it has added to the file's blocks. */
   public long reservedBytes() {
     return reservedBytes;
   }

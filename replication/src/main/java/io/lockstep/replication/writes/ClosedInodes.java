@@ -23,7 +23,7 @@ public final class ClosedInodes {
 
   private volatile boolean wanted;
 
-  /** The master wants to hear of closed files only under a quota, and from feature level 3 on. */
+  /** The master wants to hear of closed files only under a quota. */
   public void setWanted(boolean now) {
     wanted = now;
   }

@@ -121,7 +121,6 @@ final class FakeMember implements Peer {
   /** How many writes each bundle had. They are in the log one by one. */
   final List<Integer> bundles = new ArrayList<>();
 
-  boolean knowsBundles = true;
   Health health = Health.UP;
   Function<byte[], Payload> readPayload = Payload::of;
   long delayNs = DELAY_NS;
@@ -149,6 +148,12 @@ final class FakeMember implements Peer {
       callBundle(request, payload, timeoutNs, onReply);
       return;
     }
+    if (request.hasStageBytes()) {
+      // As a daemon that has no room for relayed bytes. The mount then sends each copy itself.
+      payload.release();
+      cluster.time.execute(() -> reply(Replies.failure(ErrorCode.BUSY, ""), onReply));
+      return;
+    }
     byte[] bytes = payload.toByteArray();
     payload.release();
     if (health == Health.HUNG) {
@@ -166,12 +171,6 @@ final class FakeMember implements Peer {
   }
 
   private void callBundle(Request bundle, Payload payload, long timeoutNs, ReplyHandler onReply) {
-    if (!knowsBundles) {
-      payload.release();
-      cluster.time.schedule(
-          answerDelayNs, () -> reply(Replies.failure(ErrorCode.BAD_REQUEST, ""), onReply));
-      return;
-    }
     bundles.add(bundle.getWriteObjects().getPartsCount());
     WriteBundle.unpack(
         bundle,

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.writes.Descriptor;
@@ -436,7 +437,7 @@ class ReplicationClientTest extends ClientCase {
     FileContent file = cluster.mount().open(INODE);
     assertFails(
         ErrorCode.FILE_TOO_BIG,
-        () -> write(file, file.newDescriptor(false), (1L << 43) - 4097, "xxx"));
+        () -> write(file, file.newDescriptor(false), Limits.LARGE_FILE_BYTES_MAX - 2, "xxx"));
   }
 
   @Test

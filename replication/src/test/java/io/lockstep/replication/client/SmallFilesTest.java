@@ -77,24 +77,6 @@ class SmallFilesTest extends ClientCase {
   }
 
   @Test
-  void memberOfAnOlderVersionGetsEachWriteAlone() throws Outcome {
-    assertThat(closeTogether(() -> cluster.member(3).knowsBundles = false)).containsOnly(true);
-    assertHasAll(cluster.member(3));
-    assertThat(cluster.member(1).object(INODE).pending).isEmpty();
-  }
-
-  @Test
-  void refusedBundleIsNotRepeatedAfterItsLeases() throws Outcome {
-    FakeMember old = cluster.member(3);
-    old.knowsBundles = false;
-    old.answerDelayNs = 12 * SECOND_NS;
-    closeTogether(() -> cluster.mounts.get(0).cutOff());
-    assertHasAll(cluster.member(1));
-    cluster.time.pass(13 * SECOND_NS);
-    assertThat(writesOn(3)).isZero();
-  }
-
-  @Test
   void writtenFileIsReadFromMemoryAlsoAfterItsPostOp() throws Outcome {
     Opened file = written("small file");
     cluster.time.pass(2 * SECOND_NS);

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.handover.ShortcutNotes;
@@ -41,9 +40,6 @@ class HandoverScenesTest extends BehindCase {
     FORGETS_LATE_THREADS(
         Patch.of("io.lockstep.fs.vfs.KernelCacheTimeouts", "+ KernelCachedNames.LATE_NS_MAX", ""),
         HandoverScenesTest::cacheTimeoutsEndBeforeTheOldSession),
-    LENDS_AT_ANY_LEVEL(
-        Patch.of(NOTES, "< FeatureLevel.FIFTH", "< 0"),
-        HandoverScenesTest::nothingIsLentWhileAnOlderReleaseMayTakeOver),
     TRUSTS_OLD_NODES(
         Patch.of("io.lockstep.fs.kernel.KernelOwners", "vfs.options().process() <= 1", "true"),
         HandoverScenesTest::successorMakesTheKernelForgetItsAcls),
@@ -137,13 +133,6 @@ class HandoverScenesTest extends BehindCase {
     start(behind().withNamesSync());
     makePath();
     assertThat(requestsOfAWarmStat()).isEqualTo(1);
-  }
-
-  @Test
-  void nothingIsLentWhileAnOlderReleaseMayTakeOver() {
-    start(behind().withNamesSync().withFirstLevel(FeatureLevel.FOURTH));
-    makePath();
-    assertThat(requestsOfAWarmStat()).isEqualTo(13);
   }
 
   /** It does not know them. The kernel forgets an ACL when it has to ask for the attributes. */

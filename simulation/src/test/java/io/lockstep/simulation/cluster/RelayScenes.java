@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.simulation.world.SimHost;
@@ -203,13 +202,6 @@ final class RelayScenes {
       stage.delays.delay((to, request) -> !sent.add(request.getBodyCase()));
       stage.it.first.run(file -> file.append("x".repeat(MIB / 2)).fsync());
       assertThat(sent).contains(BodyCase.WRITE_OBJECT).doesNotContain(BodyCase.STAGE_BYTES);
-    }
-  }
-
-  static void olderClusterGetsNoNewRequests() {
-    try (Stage stage = new Stage(Variants.production().withFirstLevel(FeatureLevel.FOURTH))) {
-      stage.stream(4);
-      assertThat(stage.sentBytes).containsOnly(Map.entry("mount1", 12L * MIB));
     }
   }
 

@@ -20,7 +20,6 @@ class RelayTest {
   enum Scene implements ScriptedScene {
     STREAM(RelayScenes::eachLinkCarriesAStreamOnce),
     COMMIT(RelayScenes::commitIsNotRelayed),
-    OLD_LEVEL(RelayScenes::olderClusterGetsNoNewRequests),
     SMALL_WRITE(RelayScenes::smallWriteDoesNotPassAStagedOne),
     MISSING_BYTES(RelayScenes::writeDoesNotPassOneWhoseBytesAreMissing),
     ONE_HANG_UP(RelayScenes::memberNeedsToHangUpOnlyOnce),
@@ -59,9 +58,7 @@ class RelayTest {
             "a commit is relayed",
             "replication.writes.WriteBack",
             "barriers.isEmpty() || !buffer.isAlone(batch)",
-            "true"),
-        Scene.OLD_LEVEL.catches(
-            "the feature level is ignored", RELAYS, "FeatureLevel.FIFTH", "FeatureLevel.FIRST"));
+            "true"));
   }
 
   private static List<ScriptedScene.Mutant> order() {

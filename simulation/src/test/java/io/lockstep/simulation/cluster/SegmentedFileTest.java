@@ -201,19 +201,6 @@ class SegmentedFileTest {
     assertThat(it.cluster.masters().<Boolean>read(VolumeInodes::isComplete)).isTrue();
   }
 
-  @Test
-  void fileOfTheThirdLevelOutgrowsItsLimitAfterTheUpgrade() {
-    long end = Limits.FILE_BYTES_MAX;
-    beginAnew(Variants.production().withFirstLevel(FeatureLevel.THIRD));
-    it.first.run(file -> file.write(end - 1, "a").fsync());
-    it.first.start(file -> file.append("b"));
-    assertThat(it.first.await()).isEqualTo(ErrorCode.FILE_TOO_BIG);
-    ask(Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.FOURTH)));
-    it.pass(3);
-    it.first.run(file -> file.append("b").truncate(2 * end));
-    assertThat(it.second.content(end - 1)).startsWith("ab.");
-  }
-
   private void beginAnew(Variants variants) {
     it.close();
     it = new SizeCase(1, 4, 1, variants.withSegments(SEGMENT));

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Checksums;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -20,7 +19,6 @@ import io.lockstep.simulation.world.SimNetwork;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.DeleteSnapshot;
-import io.lockstep.wire.message.ListChanges;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevertRecord;
@@ -172,18 +170,6 @@ class SnapshotChangesTest {
       }
       assertThat(scene.ask(() -> scene.diff("base", "target")).data())
           .containsExactly(new Range(0, MIB));
-    }
-  }
-
-  @Test
-  void fifthLevelRefuses() {
-    try (Scene scene = new Scene(1, Variants.production().withFirstLevel(FeatureLevel.FIFTH))) {
-      scene.write(0, scene.bytes(1));
-      scene.snapshot("base");
-      Applications reader = scene.start(() -> scene.diff("base", "base"));
-      reader.on(scene.reader(), () -> scene.changes().list(ListChanges.getDefaultInstance()));
-      reader.await(2);
-      assertThat(reader.codes()).containsOnly(ErrorCode.NOT_SUPPORTED);
     }
   }
 

@@ -8,7 +8,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** Each rule of cuts (P26) is needed by a scene of {@link SegmentTruncationsTest}. */
 class TruncationMutantsTest {
   enum Mutant {
-    NEVER_CUTS("replication.segments.Reshape", "layout.hasFourthLevel()", "false"),
+    NEVER_CUTS("replication.segments.Reshape", "earlier < SegmentTruncations.MAX", "false"),
     LABEL_LACKS_CUTS("replication.segments.Reshape", ".addAllCuts(former.getCutsList())", ""),
     REST_STAYS("metadata.server.names.Reaper", "if (!cutting)", "if (false)"),
     JOINS_CUT_SEGMENT("metadata.namespace.FoundObjects", "return discard(item);", ""),
