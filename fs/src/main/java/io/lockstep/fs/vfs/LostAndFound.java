@@ -108,10 +108,13 @@ final class LostAndFound {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     Runnable retry =
         () -> {
-          while (!tryStore(copy, root)) {
-            master.threads().pause(ROOM_PAUSE_NS);
+          try {
+            while (!tryStore(copy, root)) {
+              master.threads().pause(ROOM_PAUSE_NS);
+            }
+          } finally {
+            places.release();
           }
-          places.release();
         };
     CompletableFuture<?> _ = lastWaiting.getAndSet(ended).thenRun(() -> start(ended, retry));
   }
