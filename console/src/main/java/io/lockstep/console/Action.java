@@ -1,7 +1,6 @@
 package io.lockstep.console;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.check.ScrubRun;
@@ -78,7 +77,6 @@ record Action(AdminConnection connection, Map<String, String> form) {
     if (!field("files").isEmpty()) {
       limits.setFilesMax(QuotaText.files("the number of files", field("files")));
     }
-    connection.requireLevel(FeatureLevel.SECOND, "a quota");
     ask(
         Request.newBuilder()
             .setConfigureVolume(
@@ -96,7 +94,6 @@ record Action(AdminConnection connection, Map<String, String> form) {
   }
 
   private void pauseRepairs(boolean paused) throws UserError, Outcome {
-    connection.requireLevel(FeatureLevel.SECOND, "pausing repairs");
     ask(Request.newBuilder().setSetRepair(SetRepair.newBuilder().setPaused(paused)));
   }
 

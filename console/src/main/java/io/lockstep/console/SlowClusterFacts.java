@@ -45,7 +45,7 @@ record SlowClusterFacts(
         }
       }
     } catch (Outcome _) {
-      // Older masters do not tell.
+      // The page does without these figures until the next try.
     }
     return new SlowClusterFacts(
         Precautions.of(connection, answers, cluster), room, classRoom, System.nanoTime());

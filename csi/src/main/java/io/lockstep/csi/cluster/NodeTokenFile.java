@@ -1,6 +1,5 @@
 package io.lockstep.csi.cluster;
 
-import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.TokenText;
 import io.lockstep.wire.identity.TokenSecrets;
@@ -14,9 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the token for the nodes in a file. That is the one which only gets certificates for mounts,
- * unless the leading master is of version 0.3 and does not know it. Nodes then need the
- * controller's own token.
+ * Keeps the token for the nodes in a file. That is the one which only gets certificates for mounts.
  *
  * <p>Confined to the controller's upkeep thread.
  */
@@ -38,7 +35,7 @@ public final class NodeTokenFile {
       throw UserError.failed(
           "the controller has the token of a node: give it the one from lockstep client add NAME --provisioner");
     }
-    JoinToken wanted = needsFullToken(full) ? full : TokenSecrets.forNodes(full);
+    JoinToken wanted = TokenSecrets.forNodes(full);
     if (wanted.equals(written) && Files.exists(file)) {
       return;
     }
@@ -51,20 +48,6 @@ public final class NodeTokenFile {
       Files.deleteIfExists(next);
     }
     written = wanted;
-    if (wanted.getMountsOnly()) {
-      LOG.info("the nodes get a token that can only mount");
-    } else {
-      LOG.warn("the nodes get a token that can delete volumes, until the masters run version 0.4");
-    }
-  }
-
-  private boolean needsFullToken(JoinToken full) throws UserError, IOException {
-    try {
-      return !login.isKnown(TokenSecrets.forNodes(full))
-          && (full.equals(written) || login.isKnown(full));
-    } catch (Outcome _) {
-      // The plugins wait for some token, and pods must be able to end while the masters are away.
-      return full.equals(written);
-    }
+    LOG.info("the nodes get a token that can only mount");
   }
 }

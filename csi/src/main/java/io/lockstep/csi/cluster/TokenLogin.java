@@ -105,20 +105,6 @@ public final class TokenLogin implements ClusterLogin {
     return Long.parseUnsignedLong(issued.key.holder().grants().getFirst().volume());
   }
 
-  /** Whether the leading master knows this token, whatever it allows. */
-  boolean isKnown(JoinToken token) throws UserError, Outcome, IOException {
-    try {
-      enrol(token, Enrol.newBuilder());
-      return true;
-    } catch (Outcome e) {
-      return switch (e.code()) {
-        case ACCESS_DENIED -> true;
-        case UNAUTHENTICATED -> false;
-        default -> throw e;
-      };
-    }
-  }
-
   private Issued enrol(JoinToken token, Enrol.Builder enrol)
       throws Outcome, UserError, IOException {
     Issued last = latest;

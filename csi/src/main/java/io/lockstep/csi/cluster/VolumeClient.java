@@ -103,7 +103,7 @@ public final class VolumeClient implements AutoCloseable {
     return ownVolumesThatMayHave("");
   }
 
-  /** Those with a snapshot whose name begins so. A master of version 0.3 adds all others. */
+  /** Those with a snapshot whose name begins so. */
   public List<VolumeRow> ownVolumesThatMayHave(String snapshotPrefix) throws Outcome {
     return ask(
             Request.newBuilder()

@@ -25,7 +25,6 @@ import io.lockstep.wire.message.CloneSnapshot;
 import io.lockstep.wire.message.CreateVolume;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SnapshotRow;
-import io.lockstep.wire.message.StatFilesystem;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.List;
@@ -81,7 +80,6 @@ final class NewVolume {
   }
 
   private VolumeRow ensure() throws StatusException, Outcome {
-    refuseClassOnOldMaster();
     CallDeadline patience = new CallDeadline();
     Optional<VolumeRow> found = cluster.named(name);
     while (found.filter(VolumeClient::isDeleted).isPresent()) {
@@ -103,25 +101,7 @@ final class NewVolume {
     return made;
   }
 
-  /** A master before version 0.4 would store the class unchecked, and ignore it. */
-  private void refuseClassOnOldMaster() throws StatusException, Outcome {
-    if (parameters.diskClass().isEmpty()) {
-      return;
-    }
-    StatFilesystem.Builder stat =
-        StatFilesystem.newBuilder().setReplicas(1).setDiskClass(parameters.diskClass());
-    if (cluster
-        .ask(Request.newBuilder().setStatFilesystem(stat))
-        .getStatFilesystem()
-        .getDiskClass()
-        .isEmpty()) {
-      throw refusal(
-          Status.FAILED_PRECONDITION,
-          "parameter diskClass needs feature level 4: upgrade the cluster");
-    }
-  }
-
-  /** Names a class only if it differs from the inherited one, since that needs feature level 4. */
+  /** Names a class only if it differs from the inherited one. */
   private VolumeOptions options(String inheritedClass) {
     VolumeOptions.Builder options = options().toBuilder();
     if (!parameters.diskClass().equals(inheritedClass)) {

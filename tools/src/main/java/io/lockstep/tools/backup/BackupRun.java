@@ -2,7 +2,6 @@ package io.lockstep.tools.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
@@ -386,13 +385,9 @@ public final class BackupRun {
     }
   }
 
-  /** A cluster can be backed up before its upgrade, but cannot record that. */
   private void note(NoteBackup.Builder note) throws Outcome {
-    if (status.getLevel() >= FeatureLevel.SECOND) {
-      cluster.ask(
-          Request.newBuilder()
-              .setNoteBackup(
-                  note.setVolume(volume.getVolume()).setTarget(job.target().location())));
-    }
+    cluster.ask(
+        Request.newBuilder()
+            .setNoteBackup(note.setVolume(volume.getVolume()).setTarget(job.target().location())));
   }
 }

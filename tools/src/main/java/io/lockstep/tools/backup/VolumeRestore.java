@@ -1,7 +1,6 @@
 package io.lockstep.tools.backup;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
@@ -50,7 +49,6 @@ public final class VolumeRestore {
    */
   public void run(Repository repository, StoredBackup backup, int replicas, VolumeOptions chosen)
       throws UserError, IOException, Outcome {
-    cluster.connection().requireLevel(FeatureLevel.SECOND, "a restore into a volume");
     Path top =
         ClusterDirectory.state()
             .resolve("restore")

@@ -62,7 +62,6 @@ final class FileComparison {
     return List.copyOf(differences);
   }
 
-  /** An older daemon tells of no hole, so nothing is skipped then. */
   private static long afterCommonHole(long offset, List<HashObjectReply> answers) {
     long data =
         answers.stream()

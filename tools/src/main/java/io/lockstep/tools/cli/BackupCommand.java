@@ -1,10 +1,10 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.DurableFiles;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.backup.BackupJob;
 import io.lockstep.tools.backup.BackupRun;
@@ -310,8 +310,6 @@ final class BackupCommand extends CommandGroup {
       if (into == null) {
         ClusterAddress address = cluster.find();
         try (AdminConnection connection = cluster.connect(address)) {
-          segmentSize.check(connection);
-          diskClass.check(connection);
           new VolumeRestore(new ClusterAccess(address, connection), name, messages)
               .run(repository, backup, copies, options);
         }
@@ -367,7 +365,8 @@ final class BackupCommand extends CommandGroup {
       Messages messages = messages(output);
       ClusterAddress address = cluster.find();
       try (AdminConnection connection = cluster.connect(address)) {
-        connection.requireLevel(FeatureLevel.SECOND, "a schedule of backups");
+        // A wrong address or secret must not go unnoticed until the first job is due.
+        connection.status(Times.DEFAULT.operationNs());
       }
       List<Path> valid = new ArrayList<>();
       List<BackupJob> all = new ArrayList<>();

@@ -1,7 +1,6 @@
 package io.lockstep.tools.cli;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.tools.UserError;
@@ -267,7 +266,6 @@ final class ClientCommand extends CommandGroup {
     }
 
     private JoinToken inviteMirror(AdminConnection connection) throws Outcome, UserError {
-      connection.requireLevel(FeatureLevel.SIXTH, "a mirror");
       mirror.allow(connection, name, /* dryRun= */ true);
       JoinToken token = create(connection, List.of(mirror.grant()));
       mirror.allow(connection, name, /* dryRun= */ false);
@@ -280,10 +278,6 @@ final class ClientCommand extends CommandGroup {
       ClientRights rights =
           options.applyTo(
               kept.isPresent() || options.choosesVolumes() ? before : onlyVolume(connection));
-      if (rights.volumes().size() > 1) {
-        // An older "client add" would take this client for a new one, and give it all volumes.
-        connection.requireLevel(FeatureLevel.SIXTH, "a client with several volumes");
-      }
       JoinToken token;
       try {
         token = create(connection, rights.grants());

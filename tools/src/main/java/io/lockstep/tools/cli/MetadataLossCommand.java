@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
@@ -35,7 +34,6 @@ final class MetadataLossCommand implements Callable<Integer> {
   @Override
   public Integer call() throws UserError, Outcome {
     try (AdminConnection connection = cluster.connectToDestroy()) {
-      connection.requireLevel(FeatureLevel.FOURTH, "accepting the loss of replica sets");
       connection.ask(
           Request.newBuilder().setGiveUpSets(GiveUpSets.newBuilder().setName(volume)).build(),
           Times.DEFAULT.operationNs());

@@ -43,11 +43,6 @@ final class RepairCommand extends CommandGroup {
     public Integer call() throws UserError, Outcome {
       SetRepair change = change();
       try (AdminConnection connection = cluster.connect()) {
-        if (Rebuild.all(connection).getRepairAfterMs() == 0) {
-          throw UserError.failed(
-              "this cluster repairs nothing by itself below feature level 2; next: lockstep cluster upgrade%s",
-              cluster.words());
-        }
         if (!change.equals(SetRepair.getDefaultInstance())) {
           connection.ask(Request.newBuilder().setSetRepair(change).build(), CHANGE_NS);
         }

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.check.ScrubRun;
@@ -92,11 +91,8 @@ final class ScrubCommand implements Callable<Integer> {
         }
       }
     } catch (Outcome e) {
-      boolean older = e.code() == ErrorCode.BAD_REQUEST;
-      err.println(
-          "lockstep: sizes were not compared: "
-              + (older ? "the leading master runs an older version" : e.getMessage()));
-      right &= older;
+      err.println("lockstep: sizes were not compared: " + e.getMessage());
+      right = false;
     }
     err.flush();
     return right;

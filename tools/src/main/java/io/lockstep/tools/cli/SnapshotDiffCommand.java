@@ -2,7 +2,6 @@ package io.lockstep.tools.cli;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.namespace.DiffCursor;
 import io.lockstep.metadata.namespace.RenameCursor;
@@ -97,10 +96,6 @@ final class SnapshotDiffCommand implements Callable<Integer> {
     }
     ClusterAddress address = cluster.find();
     try (AdminConnection connection = cluster.connect(address)) {
-      connection.requireLevel(FeatureLevel.SECOND, "snapshot diff");
-      if (renames || bytes) {
-        connection.requireLevel(FeatureLevel.SIXTH, renames ? "--renames" : "--bytes");
-      }
       VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
       SnapshotRow first = snapshots.find(from);
       SnapshotRow second = to == null ? SnapshotRow.getDefaultInstance() : snapshots.find(to);

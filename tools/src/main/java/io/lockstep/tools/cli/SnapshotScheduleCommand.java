@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.catalogue.Schedules;
 import io.lockstep.metadata.catalogue.SnapshotOperations;
@@ -77,9 +76,6 @@ final class SnapshotScheduleCommand implements Callable<Integer> {
     try (AdminConnection connection =
         wanted == null ? cluster.connect() : cluster.connectToDestroy()) {
       VolumeSnapshots snapshots = new VolumeSnapshots(connection, volume);
-      if (makeRoom) {
-        connection.requireLevel(FeatureLevel.THIRD, "--make-room");
-      }
       if (wanted != null) {
         change(snapshots, wanted);
       }

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
@@ -57,11 +56,6 @@ final class StorageSetCommand implements Callable<Integer> {
   public Integer call() throws UserError, Outcome {
     ConfigureDaemon.Builder change = change();
     try (AdminConnection connection = cluster.connect()) {
-      if (change.hasDiskClass()) {
-        connection.requireLevel(FeatureLevel.FOURTH, "--class");
-      } else {
-        connection.requireLevel(FeatureLevel.THIRD, "changing a zone");
-      }
       DaemonRow row = StorageAdmin.find(connection.status(ClusterOptions.ASK_NS), daemon);
       change.setDaemon(row.getDaemon());
       connection.ask(

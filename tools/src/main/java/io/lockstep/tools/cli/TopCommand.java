@@ -96,11 +96,7 @@ final class TopCommand implements Callable<Integer> {
     } while (live);
   }
 
-  private static FilesView readFiles(AdminConnection connection) throws UserError, Outcome {
-    FilesView view = FilesView.read(connection, connection.status(ClusterOptions.ASK_NS));
-    if (view.equals(FilesView.OLD_MASTER)) {
-      throw UserError.failed("%s", view.note());
-    }
-    return view;
+  private static FilesView readFiles(AdminConnection connection) throws Outcome {
+    return FilesView.read(connection, connection.status(ClusterOptions.ASK_NS));
   }
 }

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
@@ -44,7 +43,6 @@ final class VolumeAcceptCommand implements Callable<Integer> {
     String name = volume.name().text();
     PrintWriter out = spec.commandLine().getOut();
     try (AdminConnection connection = cluster.connectToDestroy()) {
-      connection.requireLevel(FeatureLevel.FOURTH, "accepting an old copy");
       AcceptOldCopies.Builder order =
           AcceptOldCopies.newBuilder().setVolume(name).setDryRun(!force);
       Reply reply =

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
@@ -53,7 +52,6 @@ final class VolumeChooseCommand implements Callable<Integer> {
   public Integer call() throws UserError, Outcome {
     String name = volume.name().text();
     try (AdminConnection connection = cluster.connectToDestroy()) {
-      connection.requireLevel(FeatureLevel.FOURTH, "choosing a history");
       DaemonRow row = StorageAdmin.find(connection.status(ClusterOptions.ASK_NS), daemon);
       ChooseHistory.Builder order =
           ChooseHistory.newBuilder().setVolume(name).setDaemon(row.getDaemon()).setForce(force);

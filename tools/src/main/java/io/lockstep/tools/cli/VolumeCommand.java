@@ -117,8 +117,6 @@ final class VolumeCommand extends CommandGroup {
       RootDirectory root = RootOwner.of(owner, mode);
       VolumeOptions options = diskClass.addTo(segmentSize.options());
       try (AdminConnection connection = cluster.connect()) {
-        segmentSize.check(connection);
-        diskClass.check(connection);
         CreateVolume.Builder create =
             CreateVolume.newBuilder()
                 .setName(volume.name().text())

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.tools.UserError;
@@ -42,7 +41,6 @@ final class VolumeRebuildCommand implements Callable<Integer> {
   @Override
   public Integer call() throws UserError, Outcome {
     try (AdminConnection connection = cluster.connectToDestroy()) {
-      connection.requireLevel(FeatureLevel.FOURTH, "rebuilding a replica in its place");
       DaemonRow row = StorageAdmin.find(connection.status(ClusterOptions.ASK_NS), daemon);
       RebuildReplicas.Builder order =
           RebuildReplicas.newBuilder().setVolume(volume.name().text()).setDaemon(row.getDaemon());

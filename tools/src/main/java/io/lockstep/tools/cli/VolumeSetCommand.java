@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
@@ -108,17 +107,6 @@ final class VolumeSetCommand implements Callable<Integer> {
     String name = volume.name().text();
     try (AdminConnection connection =
         replicas == null ? cluster.connect() : cluster.connectToDestroy()) {
-      if (configures) {
-        connection.requireLevel(FeatureLevel.SECOND, "this option");
-      }
-      segmentSize.check(connection);
-      diskClass.check(connection);
-      if (owner != null) {
-        connection.requireLevel(FeatureLevel.THIRD, "--owner");
-      }
-      if (replicas != null) {
-        connection.requireLevel(FeatureLevel.THIRD, "--replicas");
-      }
       int before = replicas == null ? 0 : volume.name().find(connection).getReplicas();
       if (replicas != null || minReplicas != null) {
         ChangeVolume.Builder change =

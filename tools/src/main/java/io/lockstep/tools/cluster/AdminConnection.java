@@ -2,7 +2,6 @@ package io.lockstep.tools.cluster;
 
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
@@ -135,18 +134,6 @@ public final class AdminConnection implements AutoCloseable {
     return ask(request, timeoutNs).getClusterStatus();
   }
 
-  /**
-   * Fails unless the cluster is at this feature level. Below it, masters may not know the request.
-   */
-  public void requireLevel(int level, String feature) throws Outcome, UserError {
-    int found = FeatureLevel.of(status(Times.DEFAULT.operationNs()).getLevel());
-    if (found < level) {
-      throw UserError.failed(
-          "%s needs feature level %d, and the cluster is at %d: run lockstep cluster upgrade",
-          feature, level, found);
-    }
-  }
-
   /** Adds to the name under which the history records later changes. */
   public void actFrom(String origin) {
     operator = OperatorName.OF_PROCESS + " " + origin;
@@ -161,10 +148,7 @@ public final class AdminConnection implements AutoCloseable {
     try {
       ask(Request.newBuilder().setNoteAction(action).build(), NOTE_NS);
     } catch (Outcome e) {
-      // That is the answer of masters that have no history.
-      if (e.code() != ErrorCode.BAD_REQUEST) {
-        System.err.println("lockstep: the history may lack this: " + Shell.oneLine(e.getMessage()));
-      }
+      System.err.println("lockstep: the history may lack this: " + Shell.oneLine(e.getMessage()));
     }
   }
 

@@ -70,7 +70,7 @@ public final class FileNames {
   }
 
   /**
-   * @param file of which the inode is a piece; 0 = an older master has not told
+   * @param file of which the inode is a piece; 0 = not known
    */
   public static String shown(ByteString path, long inode, long file) {
     return path.isEmpty() ? nameless(file == 0 ? inode : file) : path.toStringUtf8();

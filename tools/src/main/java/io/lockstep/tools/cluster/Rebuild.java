@@ -2,7 +2,6 @@ package io.lockstep.tools.cluster;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.wire.message.ClusterStatusReply;
@@ -76,9 +75,7 @@ public final class Rebuild {
   }
 
   /** Takes back the order to retire. Replicas that have moved stay where they are. */
-  public static void cancel(AdminConnection connection, ByteString daemon)
-      throws Outcome, UserError {
-    connection.requireLevel(FeatureLevel.THIRD, "cancelling a drain");
+  public static void cancel(AdminConnection connection, ByteString daemon) throws Outcome {
     ConfigureDaemon.Builder stay = ConfigureDaemon.newBuilder().setDaemon(daemon).setStay(true);
     connection.ask(Request.newBuilder().setConfigureDaemon(stay).build(), ASK_NS);
   }
@@ -135,9 +132,7 @@ public final class Rebuild {
   private static void failIfCancelled(ClusterStatusReply status, ByteString daemon)
       throws UserError {
     for (DaemonRow row : status.getDaemonsList()) {
-      if (row.getDaemon().equals(daemon)
-          && !row.getRetiring()
-          && status.getLevel() >= FeatureLevel.THIRD) {
+      if (row.getDaemon().equals(daemon) && !row.getRetiring()) {
         throw UserError.failed("the drain of %s was cancelled: it stays in use", row.getName());
       }
     }

@@ -18,11 +18,7 @@ public record VolumesToPurge(List<VolumeRow> rows) {
   public static VolumesToPurge all(AdminConnection connection) throws Outcome {
     Request list =
         Request.newBuilder().setListVolumes(ListVolumes.newBuilder().setDeleted(true)).build();
-    // An older master answers with the other volumes.
-    return new VolumesToPurge(
-        connection.ask(list, ASK_NS).getListVolumes().getVolumesList().stream()
-            .filter(VolumeRow::hasDeletion)
-            .toList());
+    return new VolumesToPurge(connection.ask(list, ASK_NS).getListVolumes().getVolumesList());
   }
 
   /** Those that end when these daemons are forgotten (P48). A held one prevents that instead. */

@@ -106,7 +106,7 @@ public final class EventFollower {
   }
 
   private void onFailure(Outcome failure, long askedNs) throws Outcome, InterruptedException {
-    if (failure.code() == ErrorCode.NOT_SUPPORTED || failure.code() == ErrorCode.NOT_PERMITTED) {
+    if (failure.code() == ErrorCode.NOT_PERMITTED) {
       throw failure;
     }
     failingSinceNs = OptionalLong.of(failingSinceNs.orElse(askedNs));

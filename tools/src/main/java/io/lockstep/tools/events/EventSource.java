@@ -33,21 +33,10 @@ public interface EventSource {
   }
 
   static EventSource of(AdminConnection connection) {
-    return wanted -> {
-      try {
-        return connection
+    return wanted ->
+        connection
             .ask(Request.newBuilder().setListEvents(wanted).build(), ClusterOptions.ASK_NS)
             .getListEvents();
-      } catch (Outcome e) {
-        // Older masters do not know the request.
-        if (e.code() == ErrorCode.BAD_REQUEST || e.code() == ErrorCode.NOT_SUPPORTED) {
-          throw new Outcome(
-              ErrorCode.NOT_SUPPORTED,
-              "this cluster keeps no history yet, which needs feature level 3: run lockstep cluster upgrade");
-        }
-        throw e;
-      }
-    };
   }
 
   /** Connects anew after each failure. */

@@ -36,8 +36,8 @@ import java.util.function.Consumer;
  * when the {@link NodeOperator} asks for one. A node that has joined starts without the API server.
  *
  * <p>The pod is ready once its daemons have caught up, and stays so while they run. Later heals do
- * not count, because a rolling update deletes all unready pods at once, and the chart of version
- * 0.3 has one. Confined to the main thread.
+ * not count, because a rolling update would delete all unready pods at once. Confined to the main
+ * thread.
  */
 public final class NodeMachine {
   private static final Path READY = Path.of("/run/lockstep-ready");
@@ -181,7 +181,7 @@ public final class NodeMachine {
       meeting.announce(self);
     }
     Set<String> all = new LinkedHashSet<>(meeting.masters());
-    // Masters of version 0.3 do not announce themselves.
+    // A master may not have announced itself yet.
     all.addAll(List.of(directory.masterAddress().split(",")));
     machine.move(address, List.copyOf(all));
   }

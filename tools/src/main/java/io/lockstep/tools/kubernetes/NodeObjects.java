@@ -123,7 +123,6 @@ record NodeObjects(
         node.at("/spec/unschedulable").asBoolean() || isBeingRemoved(node),
         state(pod),
         !revision.isEmpty() && !KubernetesApi.label(pod, HASH).equals(revision),
-        pod.at("/metadata/annotations").has("lockstep.io/takes-master"),
         guardState(name));
   }
 

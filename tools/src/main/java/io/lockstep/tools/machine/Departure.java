@@ -1,7 +1,6 @@
 package io.lockstep.tools.machine;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Phrases;
@@ -129,7 +128,7 @@ final class Departure {
                         .setRetirement(Retirement.newBuilder().setGone(gone))));
       }
     } catch (Outcome e) {
-      if (e.code() == ErrorCode.NO_SPACE && status.getLevel() >= FeatureLevel.THIRD) {
+      if (e.code() == ErrorCode.NO_SPACE) {
         // The machine stays, so its other disks must not be left draining.
         for (DaemonRow daemon : own.stream().filter(row -> !row.getRetiring()).toList()) {
           Rebuild.cancel(connection, daemon.getDaemon());

@@ -4,7 +4,6 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
@@ -57,7 +56,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -346,15 +344,9 @@ public final class MountProcess {
   private SessionReply openSession(MasterSession session, List<Grant> grants)
       throws IOException, UserError, Outcome {
     try {
-      SessionReply opened =
-          handover == null
-              ? session.open(request(), settings.waitNs(), List.of())
-              : openKeptSession(session);
-      // Older masters ignore the option.
-      if (request().getExclusive() && opened.getLevel() < FeatureLevel.THIRD) {
-        throw UserError.failed("exclusive needs feature level 3: run lockstep cluster upgrade");
-      }
-      return opened;
+      return handover == null
+          ? session.open(request(), settings.waitNs(), List.of())
+          : openKeptSession(session);
     } catch (Outcome e) {
       if (e.code() == ErrorCode.ACCESS_DENIED
           && flags.mount().readOnly()
@@ -390,12 +382,6 @@ public final class MountProcess {
     MountOptions options = flags.mount().withSource(settings.source().device());
     if (staysReadOnly) {
       options = options.withReadOnly(true);
-    }
-    if (movesAccessTimes() && !vfs.options().relatime()) {
-      LOG.warn("relatime needs feature level {}: this mount has noatime", FeatureLevel.SECOND);
-      options =
-          options.withKernelOptions(
-              Stream.concat(options.kernelOptions().stream(), Stream.of("noatime")).toList());
     }
     try {
       if (handover == null) {

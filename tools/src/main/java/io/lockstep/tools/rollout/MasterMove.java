@@ -66,16 +66,11 @@ public record MasterMove(String from, String to) {
 
   /**
    * The leader, if it must hand over before this master is removed. A leader cannot remove itself,
-   * except from two masters. And if one of version 0.3 both adds the successor and gives it its
-   * vote, the successor refuses all elections.
+   * except from two masters.
    */
   public static Optional<String> leaderToChange(Fleet fleet, String removed) {
-    List<String> masters = fleet.cluster().masters();
-    return masters.stream()
-        .filter(each -> masters.size() > 2 && fleet.cluster().leads(each))
-        .filter(each ->
-            each.equals(removed) || fleet.nodeOf(each).filter(PoolNode::takesMaster).isEmpty())
-        .findFirst();
+    return Optional.of(removed)
+        .filter(each -> fleet.cluster().masters().size() > 2 && fleet.cluster().leads(each));
   }
 
   private static MasterMove spread(Fleet fleet, Set<String> emptied) {
@@ -123,7 +118,7 @@ public record MasterMove(String from, String to) {
 
   private static boolean canTake(Fleet fleet, String machine) {
     return fleet.cluster().isAlive(machine)
-        && fleet.nodeOf(machine).filter(PoolNode::takesMaster).isPresent();
+        && fleet.nodeOf(machine).filter(node -> node.pod() != PoolNode.Pod.ABSENT).isPresent();
   }
 
   /** How many masters are in the zone of the machine, without the one that leaves. */

@@ -12,16 +12,9 @@ import java.util.HexFormat;
  * @param cordoned whether a drain may follow: the node is cordoned, or an autoscaler removes it
  * @param pod the state of the pod that runs its machine
  * @param outdated whether that pod differs from the template of its DaemonSet
- * @param takesMaster whether that pod starts a master on request; those of version 0.3 do not
  */
 public record PoolNode(
-    String name,
-    String zone,
-    boolean cordoned,
-    Pod pod,
-    boolean outdated,
-    boolean takesMaster,
-    Guard guard) {
+    String name, String zone, boolean cordoned, Pod pod, boolean outdated, Guard guard) {
   /** The state of a machine's pod. */
   public enum Pod {
     /** There is none, or it is being deleted. */

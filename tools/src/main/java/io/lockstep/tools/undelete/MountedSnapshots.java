@@ -129,15 +129,10 @@ record MountedSnapshots(RawPath root) {
           FailedCall.succeeds(
               () -> all.addFirst(dated(top, name)), ErrorCodes.ENOENT(), ErrorCodes.ESTALE()));
     } catch (FailedCall e) {
-      e.expect(
-          ErrorCodes.EOPNOTSUPP(), ErrorCodes.ENOENT(), ErrorCodes.ENOTDIR(), ErrorCodes.ENODATA());
-      throw e.errno() == ErrorCodes.EOPNOTSUPP()
-          ? UserError.failed(
-              "the mount on %s is of an older version: mount it again, or copy from %s with cp -a",
-              root, root.child(DIRECTORY))
-          : UserError.failed(
-              "%s shows only a snapshot or a part of a volume; give the path in a mount of the whole volume",
-              root);
+      e.expect(ErrorCodes.ENOENT(), ErrorCodes.ENOTDIR(), ErrorCodes.ENODATA());
+      throw UserError.failed(
+          "%s shows only a snapshot or a part of a volume; give the path in a mount of the whole volume",
+          root);
     }
     all.sort(Comparator.comparing(Dated::created).reversed());
     return all;

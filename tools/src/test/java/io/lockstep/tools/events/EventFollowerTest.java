@@ -104,7 +104,7 @@ class EventFollowerTest implements EventSource, EventFollower.Sink, Clock {
     answer = ErrorCode.OK;
     follower.poll();
     assertThat(passed).containsExactly("cluster-silent", "cluster-back", "a");
-    answer = ErrorCode.NOT_SUPPORTED;
+    answer = ErrorCode.NOT_PERMITTED;
     assertThatThrownBy(follower::poll).isInstanceOf(Outcome.class);
   }
 

@@ -72,6 +72,6 @@ class NodeObjectsTest {
             "", any, Map.of("a", pod), Map.of("a", json("{status: {phase: Pending}}")), any);
     assertThat(seen.storageNodes(Set.of()))
         .containsExactly(
-            new PoolNode("a", "", false, PoolNode.Pod.ABSENT, false, false, PoolNode.Guard.GONE));
+            new PoolNode("a", "", false, PoolNode.Pod.ABSENT, false, PoolNode.Guard.GONE));
   }
 }

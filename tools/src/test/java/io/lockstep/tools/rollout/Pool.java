@@ -35,7 +35,6 @@ final class Pool {
     String zone = "";
     boolean cordoned;
     boolean outdated;
-    boolean takesMaster = true;
     Pod pod = Pod.READY;
     Guard guard = Guard.CLOSED;
   }
@@ -105,8 +104,8 @@ final class Pool {
 
   Fleet fleet() {
     List<PoolNode> all = new ArrayList<>();
-    nodes.forEach((name, n) ->
-        all.add(new PoolNode(name, n.zone, n.cordoned, n.pod, n.outdated, n.takesMaster, n.guard)));
+    nodes.forEach(
+        (name, n) -> all.add(new PoolNode(name, n.zone, n.cordoned, n.pod, n.outdated, n.guard)));
     return new Fleet(cluster(), all, known);
   }
 

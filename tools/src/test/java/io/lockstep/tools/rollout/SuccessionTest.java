@@ -72,7 +72,7 @@ class SuccessionTest {
   void lostMasterStaysListedUntilAMachineCanTakeIt() {
     pool.silence("c");
     pool.nodes.remove("c");
-    pool.node("d").takesMaster = false;
+    pool.node("d").pod = PoolNode.Pod.ABSENT;
     settle();
     assertThat(pool.masters).contains("c");
     pool.add("e");
@@ -100,11 +100,9 @@ class SuccessionTest {
   }
 
   @Test
-  void leaderHandsOverIfItLeavesOrIsOld() {
+  void leaderHandsOverIfItLeaves() {
     assertThat(MasterMove.leaderToChange(pool.fleet(), "a")).contains("a");
     assertThat(MasterMove.leaderToChange(pool.fleet(), "b")).isEmpty();
-    pool.node("a").takesMaster = false;
-    assertThat(MasterMove.leaderToChange(pool.fleet(), "b")).contains("a");
   }
 
   @Test

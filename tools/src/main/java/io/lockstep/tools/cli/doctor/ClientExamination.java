@@ -116,11 +116,6 @@ public final class ClientExamination {
                   refusal.getMessage(),
                   "install their version of Lockstep here; then end each mount with 'lockstep"
                       + " umount --force DIR', and mount it again"));
-      // So a leader before version 0.5 answers a request that it does not know.
-      case SESSION_ENDED, BAD_REQUEST -> {
-        examineWays(address.masters(), List.of());
-        notes.add("the leading master is older than 0.5, so the storage daemons were not checked");
-      }
       default -> {
         if (examineWays(address.masters(), List.of()) > 0) {
           found.add(new Finding("no master", "leads", refusal.getMessage(), ON_SERVER));

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli.doctor;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
@@ -308,7 +307,6 @@ public final class Diagnosis {
     return status.getDaemonsList().stream()
         .filter(row -> move.getName().isEmpty() || row.getDaemon().equals(move.getDaemon()))
         .filter(row -> row.getRetiring() && row.getAlive())
-        .filter(_ -> status.getLevel() >= FeatureLevel.THIRD)
         .map(row -> "; or keep the disk: lockstep storage drain " + Shell.quote(row.getName()))
         .findFirst()
         .map(command -> command + " --cancel")

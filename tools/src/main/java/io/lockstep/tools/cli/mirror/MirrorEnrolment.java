@@ -33,7 +33,7 @@ record MirrorEnrolment(JoinToken token) {
   static MirrorEnrolment of(JoinToken token) throws UserError {
     if (token.getMirrorOf().isEmpty()) {
       throw UserError.misuse(
-          "this token is not for a mirror; the source needs version 0.6 or newer; on a server of the source: lockstep client add NAME --mirror VOLUME");
+          "this token is not for a mirror; on a server of the source: lockstep client add NAME --mirror VOLUME");
     }
     return new MirrorEnrolment(token);
   }

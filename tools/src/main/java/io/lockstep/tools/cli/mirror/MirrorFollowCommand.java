@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli.mirror;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.Bounds;
@@ -125,7 +124,6 @@ final class MirrorFollowCommand implements Callable<Integer> {
       throw UserError.misuse("this token is of this cluster: run the command at the second site");
     }
     try (AdminConnection connection = cluster.connect(address)) {
-      connection.requireLevel(FeatureLevel.SIXTH, "a mirror");
       MirroredVolume mirror =
           new MirroredVolume(
               new Mirrors(connection), volume.text(), Terminal.progress(output.err()));

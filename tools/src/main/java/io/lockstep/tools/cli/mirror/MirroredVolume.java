@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli.mirror;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.catalogue.MirrorRows;
 import io.lockstep.tools.UserError;
@@ -37,7 +36,6 @@ record MirroredVolume(Mirrors mirrors, String name, Consumer<String> progress) {
   /** Fails if there is no such volume. */
   static MirroredVolume of(AdminConnection connection, VolumeName volume, Consumer<String> progress)
       throws UserError, Outcome {
-    connection.requireLevel(FeatureLevel.SIXTH, "a mirror");
     volume.find(connection);
     return new MirroredVolume(new Mirrors(connection), volume.text(), progress);
   }

@@ -1,10 +1,7 @@
 package io.lockstep.tools.cli.options;
 
 import io.lockstep.core.DiskClass;
-import io.lockstep.core.FeatureLevel;
-import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.wire.message.VolumeOptions;
 import picocli.CommandLine.Option;
 
@@ -30,12 +27,5 @@ public final class DiskClassOption {
   /** These options with the class, if one was given. */
   public VolumeOptions addTo(VolumeOptions options) throws UserError {
     return word == null ? options : options.toBuilder().setDiskClass(parse(word)).build();
-  }
-
-  /** Fails if the option was given, and the cluster has no classes yet. */
-  public void check(AdminConnection connection) throws UserError, Outcome {
-    if (word != null) {
-      connection.requireLevel(FeatureLevel.FOURTH, NAME);
-    }
   }
 }

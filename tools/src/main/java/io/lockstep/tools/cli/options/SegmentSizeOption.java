@@ -1,9 +1,6 @@
 package io.lockstep.tools.cli.options;
 
-import io.lockstep.core.FeatureLevel;
-import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.config.Quantity;
 import io.lockstep.wire.message.VolumeOptions;
 import picocli.CommandLine.Option;
@@ -30,12 +27,5 @@ public final class SegmentSizeOption {
     return VolumeOptions.newBuilder()
         .setSegmentBytes(bytes + Math.floorMod(-bytes, UNIT_BYTES))
         .build();
-  }
-
-  /** Fails if the option was given, and the cluster has no segments yet. */
-  public void check(AdminConnection connection) throws UserError, Outcome {
-    if (size != null) {
-      connection.requireLevel(FeatureLevel.THIRD, NAME);
-    }
   }
 }

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli.quota;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.namespace.Accounts;
 import io.lockstep.tools.UserError;
@@ -35,7 +34,6 @@ final class QuotaListCommand implements Callable<Integer> {
   public Integer call() throws UserError, Outcome {
     try (AdminConnection connection = cluster.connect()) {
       volume.find(connection);
-      connection.requireLevel(FeatureLevel.SIXTH, "this command");
       QuotaListing listing =
           QuotaListing.fetch(connection, volume, row -> all || Accounts.isLimited(row));
       listing.print(output);

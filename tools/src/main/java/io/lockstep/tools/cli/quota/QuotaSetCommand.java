@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli.quota;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.metadata.namespace.Accounts;
@@ -95,7 +94,6 @@ final class QuotaSetCommand implements Callable<Integer> {
     SetQuota request = request(volume, names.subList(1, names.size()));
     try (AdminConnection connection = cluster.connect()) {
       volume.find(connection, Times.DEFAULT.operationNs());
-      connection.requireLevel(FeatureLevel.SIXTH, "this command");
       connection.ask(
           Request.newBuilder().setSetQuota(request).build(), Times.DEFAULT.operationNs());
       awaitCount(connection, volume);

@@ -1,6 +1,5 @@
 package io.lockstep.tools.cli.undo;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.namespace.DiffCursor;
 import io.lockstep.metadata.namespace.SnapshotDiff;
@@ -49,7 +48,7 @@ public record UndoableRevert(
     List<SnapshotRow> all = snapshots.list().getSnapshotsList();
     SnapshotRow goal = check(status, all);
     String undo = freeName(all);
-    String failure = tryCreate(status, undo);
+    String failure = tryCreate(undo);
     err.println(Words.oneLine(changes(goal)));
     String wayBack = "lockstep snapshot revert " + volume + " " + undo;
     if (failure == null) {
@@ -117,11 +116,7 @@ public record UndoableRevert(
   }
 
   /** Returns why it has failed, or null. */
-  private @Nullable String tryCreate(ClusterStatusReply status, String name) {
-    if (status.getLevel() < FeatureLevel.SIXTH) {
-      // It would never expire, and would stand in the way of volume delete.
-      return "that needs feature level 6";
-    }
+  private @Nullable String tryCreate(String name) {
     CreateSnapshot.Builder create =
         CreateSnapshot.newBuilder()
             .setVolume(volume)

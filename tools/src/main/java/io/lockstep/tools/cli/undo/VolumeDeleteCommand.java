@@ -137,9 +137,7 @@ public final class VolumeDeleteCommand implements Callable<Integer> {
       return ", because it was unfinished, or being deleted already";
     }
     // A master of version 0.6 also ends a volume on a nearly full disk, and says so.
-    return reply.getMessage().isEmpty()
-        ? ", because the cluster is below feature level 6"
-        : ", because " + reply.getMessage();
+    return reply.getMessage().isEmpty() ? "" : ", because " + reply.getMessage();
   }
 
   /** None of an unfinished volume. */

@@ -1,7 +1,6 @@
 package io.lockstep.tools.cli.undo;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cli.options.ClusterOptions;
@@ -49,7 +48,6 @@ public final class VolumeUndeleteCommand implements Callable<Integer> {
     String former = volume.name().text();
     String name = as == null ? former : as.text();
     try (AdminConnection connection = cluster.connect()) {
-      connection.requireLevel(FeatureLevel.SIXTH, "volume undelete");
       List<VolumeRow> found = DeletedRows.of(connection).named(former, id);
       VolumeRow row = found.getLast();
       UndeleteVolume.Builder order =

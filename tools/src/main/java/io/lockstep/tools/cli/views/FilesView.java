@@ -31,10 +31,8 @@ import java.util.stream.Stream;
 public record FilesView(
     boolean counted, String note, List<FileLine> busiest, List<FileLine> changingHands) {
   public static final FilesView STARTING =
-      without("counting has just begun; figures follow in a few seconds");
-
-  public static final FilesView OLD_MASTER =
-      without("the leading master does not count by file; upgrade it to version 0.5 or later");
+      new FilesView(
+          false, "counting has just begun; figures follow in a few seconds", List.of(), List.of());
 
   private static final Request LIST =
       Request.newBuilder().setListActivity(ListActivity.newBuilder().setFiles(true)).build();
@@ -63,10 +61,6 @@ public record FilesView(
     }
   }
 
-  private static FilesView without(String reason) {
-    return new FilesView(false, reason, List.of(), List.of());
-  }
-
   /** Asks the master. The cluster counts by file only for some seconds after such a question. */
   public static FilesView read(AdminConnection connection, ClusterStatusReply status)
       throws Outcome {
@@ -82,9 +76,6 @@ public record FilesView(
   static FilesView of(
       ListActivityReply reply, List<SessionRow> sessions, LongFunction<FileNames.Name> names) {
     BusyFiles files = reply.getFiles();
-    if (!reply.hasFiles()) {
-      return OLD_MASTER;
-    }
     if (files.getStarting()) {
       return STARTING;
     }
@@ -101,8 +92,7 @@ public record FilesView(
         true,
         missing.isEmpty()
             ? ""
-            : "operations and bytes leave out these mounts, which are older than version 0.5, have"
-                + " just started, or do not answer: "
+            : "operations and bytes leave out these mounts, which have just started or do not answer: "
                 + Words.some(missing),
         files.getBusiestList().stream().map(file -> line(file, byId, names)).toList(),
         files.getChangingHandsList().stream().map(file -> line(file, byId, names)).toList());

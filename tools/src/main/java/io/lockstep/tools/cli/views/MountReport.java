@@ -63,7 +63,7 @@ public record MountReport(String host, long pid, String mountPoint, Activity tol
     try {
       return connection.ask(list, Probe.ANSWER_NS).getListActivity().getRowsMap();
     } catch (Outcome _) {
-      // An older master has no such list, and the caller's other findings still count.
+      // The caller's other findings still count.
       return Map.of();
     }
   }

@@ -26,7 +26,6 @@ public final class RepairViews {
   private RepairViews() {}
 
   /**
-   * @param repairAfterMs 0 = below feature level 2, where nothing begins by itself
    * @param heldBecause why no repair or move begins; empty = they do
    * @param repairsLeft replicas to be rebuilt, because their daemon has failed or retires
    * @param movesLeft replicas to be moved into their class, or so that the disks fill evenly or the
@@ -148,7 +147,6 @@ public final class RepairViews {
       Finding finding, ClusterStatusReply status, ListMovesReply all, String cluster) {
     return status.getDaemonsList().stream()
         .filter(row -> !row.getAlive() && row.getName().equals(finding.about()))
-        .filter(_ -> all.getRepairAfterMs() > 0)
         .findAny()
         .map(row ->
             new DaemonLoss(status, row)

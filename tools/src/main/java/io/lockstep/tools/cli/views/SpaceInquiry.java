@@ -37,10 +37,6 @@ public final class SpaceInquiry {
       return reply;
     } catch (Outcome e) {
       switch (e.code()) {
-        // An older master gives a client the second answer, because it expects a session.
-        case BAD_REQUEST, SESSION_ENDED ->
-            throw UserError.failed(
-                "the leading master is older than version 0.6, and cannot survey a volume: upgrade the masters (docs/upgrading.md), or run du in a mount");
         case NOT_FOUND, NOT_DIRECTORY ->
             throw UserError.failed(
                 "%s; name a directory, or leave the name out to see the largest entries there",

@@ -29,12 +29,11 @@ class FilesViewTest {
   }
 
   @Test
-  void olderMasterAndOlderMountAreNamed() {
-    assertThat(view()).isEqualTo(FilesView.OLD_MASTER);
+  void mountThatHasNotReportedIsNamed() {
     reply.getFilesBuilder().setStarting(true);
     assertThat(view()).isEqualTo(FilesView.STARTING);
     reply.getFilesBuilder().setStarting(false);
-    assertThat(view().note()).contains("older than version 0.5", "oak:/mnt");
+    assertThat(view().note()).contains("do not answer", "oak:/mnt");
     reply.getFilesBuilder().addReporting(1);
     assertThat(view().note()).isEmpty();
   }
