@@ -21,7 +21,7 @@ public final class StagedWrite {
         : "member " + member + ": " + Replies.code(ofStageBytes) + ": " + ofStageBytes.getMessage();
   }
 
-  /** How many payloads the mount should keep on these members at once. Version 0.5 does not say. */
+  /** How many payloads the mount should keep on these members at once. A failure does not say. */
   public static int places(Reply ofStageBytes) {
     int places = ofStageBytes.getStageBytes().getPlaces();
     return places > 0 ? Math.min(places, OF_MOUNT_MAX) : OF_MOUNT_MAX;

@@ -175,7 +175,7 @@ public interface Lockd {
 
   /**
    * Asks the holders of these files to release their leases, unless a program has the file open
-   * (P20). Only from feature level 2 on.
+   * (P20).
    *
    * @param modes of the leases that are meant
    * @param then runs when all holders have answered, or after a moment

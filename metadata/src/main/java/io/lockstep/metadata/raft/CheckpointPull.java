@@ -82,7 +82,6 @@ final class CheckpointPull {
     return manifest;
   }
 
-  /** Masters before version 0.5 hand out damaged checkpoints, too. */
   private void check(TermIndex named, long minIndex) throws IOException {
     if (named.getIndex() < minIndex) {
       throw new IOException("the checkpoint " + named + " lacks entry " + minIndex);

@@ -77,11 +77,9 @@ final class LogGuard {
         && witnesses.isOld(position());
   }
 
-  /** Fails unless Ratis may see this message. Older versions do not send their position. */
+  /** Fails unless Ratis may see this message. */
   void check(RaftMessage head) throws IOException {
-    if (head.hasPosition()) {
-      obey(witnesses.judge(state.get(), head.getPosition()), head);
-    }
+    obey(witnesses.judge(state.get(), head.getPosition()), head);
   }
 
   /**

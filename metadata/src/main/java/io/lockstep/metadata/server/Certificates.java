@@ -2,7 +2,6 @@ package io.lockstep.metadata.server;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Identities;
@@ -403,9 +402,8 @@ final class Certificates {
     return Validity.startingAt(Instant.ofEpochSecond(0, ports.wallTimeNs()), grants);
   }
 
-  /** Older masters would drop the field, and their records would differ (P19). */
-  private long loggedEnd(Validity validity) {
-    return ports.level() < FeatureLevel.FIFTH ? 0 : validity.until().getEpochSecond() * SECOND_NS;
+  private static long loggedEnd(Validity validity) {
+    return validity.until().getEpochSecond() * SECOND_NS;
   }
 
   private Reply certificate(byte[] request, Holder holder, Validity validity) throws Outcome {

@@ -2,7 +2,6 @@ package io.lockstep.metadata.server;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.BackupOperations;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.EventTable;
@@ -154,13 +153,9 @@ record ChangeRecorder(RequestHandler next, Supplier<MasterContext> leader)
     }
 
     void log(EventNote.Builder note, Runnable then) {
-      if (context.level() < FeatureLevel.THIRD) {
-        then.run();
-      } else {
-        context.submit(
-            LogOperation.newBuilder().setRecordEvents(RecordEvents.newBuilder().addNotes(note)),
-            _ -> then.run());
-      }
+      context.submit(
+          LogOperation.newBuilder().setRecordEvents(RecordEvents.newBuilder().addNotes(note)),
+          _ -> then.run());
     }
 
     void onReply(Reply reply, Payload payload) {

@@ -1,13 +1,11 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Quotas;
 import io.lockstep.metadata.server.sessions.Sessions;
-import io.lockstep.metadata.server.snapshots.SnapshotScheduler;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
@@ -74,8 +72,7 @@ final class Control {
       case SET_QUOTA -> lead.accounts.set(request.getSetQuota(), then);
       case LIST_QUOTAS -> then.accept(lead.accounts.list(request.getListQuotas()));
       case NOTE_BACKUP ->
-          logFromSecondLevel(
-              LogOperation.newBuilder().setNoteBackup(request.getNoteBackup()), then);
+          context.log(LogOperation.newBuilder().setNoteBackup(request.getNoteBackup()), then);
       case CONFIGURE_VOLUME -> configure(request.getConfigureVolume(), then);
       case REPORT_MEMBER ->
           lead.reports.onReport(request.getSession(), request.getReportMember(), then);
@@ -97,7 +94,8 @@ final class Control {
       case CREATE_SNAPSHOT -> lead.snapshots.create(request.getCreateSnapshot(), 0, then);
       case DELETE_SNAPSHOT -> lead.snapshots.delete(request.getDeleteSnapshot(), then);
       case SCHEDULE_SNAPSHOTS ->
-          SnapshotScheduler.change(context, request.getScheduleSnapshots(), then);
+          context.log(
+              LogOperation.newBuilder().setScheduleSnapshots(request.getScheduleSnapshots()), then);
       case REVERT_SNAPSHOT ->
           context.log(
               LogOperation.newBuilder().setRevertSnapshot(request.getRevertSnapshot()), then);
@@ -173,7 +171,7 @@ final class Control {
       then.accept(checked);
       return;
     }
-    logFromSecondLevel(
+    context.log(
         LogOperation.newBuilder().setConfigureVolume(change),
         reply -> {
           if (Replies.isOk(reply)) {
@@ -186,16 +184,6 @@ final class Control {
         });
   }
 
-  private void logFromSecondLevel(LogOperation.Builder operation, Consumer<Reply> then) {
-    if (context.level() < FeatureLevel.SECOND) {
-      then.accept(
-          Replies.failure(
-              ErrorCode.NOT_SUPPORTED, "this needs feature level 2: run lockstep cluster upgrade"));
-    } else {
-      context.log(operation, then);
-    }
-  }
-
   private long timeoutNs(Request request) {
     long timeoutMs = Integer.toUnsignedLong(request.getTimeoutMs());
     return timeoutMs == 0
@@ -205,7 +193,7 @@ final class Control {
 
   // ---- sessions
 
-  /** A hard mount gets its reclaim right with its first renewal at feature level 4 (P32). */
+  /** A hard mount gets its reclaim right with its first renewal (P32). */
   private void afterReclaimRight(Request renewal, Runnable then) {
     Sessions sessions = lead.lasting.sessions();
     long session = renewal.getSession();
@@ -213,8 +201,7 @@ final class Control {
         && sessions.kind(session) != SessionKind.MIRROR_WRITER
         && sessions.kind(session) != SessionKind.MIRROR_READER
         && sessions.reclaimRight(session) == 0
-        && sessions.contains(session)
-        && context.level() >= FeatureLevel.FOURTH) {
+        && sessions.contains(session)) {
       context.log(
           LogOperation.newBuilder()
               .setSetReclaimRight(SetReclaimRight.newBuilder().setSession(session)),
@@ -251,10 +238,7 @@ final class Control {
                     .setLevel(context.level())
                     .setGrowth(lead.growth.terms(sessions.volume(session)))
                     .setLeaseBudget(
-                        context.level() < FeatureLevel.SECOND
-                            ? 0
-                            : openTable.leaseBudget(
-                                session, peer.level(), lead.lasting.lockd().leasesMax()))
+                        openTable.leaseBudget(session, lead.lasting.lockd().leasesMax()))
                     .setReclaimRight(sessions.reclaimRight(session))
                     .setWantsOpenInodes(!openTable.isComplete(session))
                     .setLockdTerm(lead.lasting.lockdTerm().getAsLong())

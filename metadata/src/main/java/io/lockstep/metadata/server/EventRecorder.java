@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.EventTable;
@@ -77,9 +76,6 @@ final class EventRecorder {
   }
 
   static Reply list(MasterContext context, ListEvents wanted) {
-    if (context.level() < FeatureLevel.THIRD) {
-      return Replies.failure(ErrorCode.NOT_SUPPORTED, "the history needs feature level 3");
-    }
     ListEventsReply page = context.read(state -> EventTable.list(state, wanted, wallMs(context)));
     return page == null
         ? Replies.failure(ErrorCode.CLOSING, "the master is closed")
@@ -100,7 +96,7 @@ final class EventRecorder {
 
   /** Runs a round, and the next one after its notes are in the log. */
   private void run() {
-    Survey survey = context.level() < FeatureLevel.THIRD ? null : context.read(this::survey);
+    Survey survey = context.read(this::survey);
     Map<String, TopicRecord> topics = context.read(EventTable::topics);
     List<MirrorRow> mirrors =
         context.read(state -> new MirrorRows(state, context.wallTimeNs()).all());

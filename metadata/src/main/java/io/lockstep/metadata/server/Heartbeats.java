@@ -56,9 +56,7 @@ final class Heartbeats {
         said.getAddress(),
         daemons.address(id),
         refusal -> {
-          if (refusal == null
-              && !said.getDamage().isEmpty()
-              && (daemons.get(id) == null || context.level() < FeatureLevel.FOURTH)) {
+          if (refusal == null && !said.getDamage().isEmpty() && daemons.get(id) == null) {
             then.accept(
                 Replies.failure(
                     ErrorCode.CORRUPT,
@@ -114,9 +112,9 @@ final class Heartbeats {
             .setVersion(said.getVersion())
             .setMachine(said.getMachine())
             .setName(daemons.uniqueName(id, said.getName()))
-            .setZone(context.level() < FeatureLevel.THIRD ? "" : said.getZone())
-            .setDiskClass(context.level() < FeatureLevel.FOURTH ? "" : said.getDiskClass());
-    if (said.hasMemory() && context.level() >= FeatureLevel.FOURTH) {
+            .setZone(said.getZone())
+            .setDiskClass(said.getDiskClass());
+    if (said.hasMemory()) {
       record.setMemory(said.getMemory()).addAllOrderlyRuns(said.getOrderlyRunsList());
       if (context.level() < FeatureLevel.SEVENTH) {
         record.getMemoryBuilder().getOwnBuilder().clearTally();
@@ -125,12 +123,7 @@ final class Heartbeats {
     lead.stamps.beforeRegistration(id);
     context.log(
         LogOperation.newBuilder().setRegisterDaemon(record),
-        logged -> {
-          // A copy from before feature level 4 could not log the daemon's memory.
-          boolean unjudged =
-              !record.hasMemory() && said.getMemory().getLog().getIndex() > context.appliedIndex();
-          Reply reply =
-              Replies.isOk(logged) && unjudged ? lead.stamps.judge(id, said.getMemory()) : logged;
+        reply -> {
           if (reply.getRegisterDaemon().getOldLog()) {
             onOldLog(said);
           }
@@ -221,7 +214,7 @@ final class Heartbeats {
     then.accept(outcome.toBuilder().setDaemonHeartbeat(reply).build());
   }
 
-  /** Keeps why a daemon is down in its record. Below feature level 3, only this leader knows it. */
+  /** Keeps why a daemon is down in its record. */
   void down(ReportDown said, Consumer<Reply> then) {
     if (said.getDaemon().size() != 16 || said.getReason().getText().isEmpty()) {
       then.accept(Replies.failure(ErrorCode.BAD_REQUEST, "a daemon reports its id and a reason"));
@@ -233,13 +226,8 @@ final class Heartbeats {
       return;
     }
     LOG.info("{} is down: {}", record.getName(), said.getReason().getText());
-    if (context.level() < FeatureLevel.THIRD) {
-      daemons.onRegistered(record);
-      then.accept(Replies.OK);
-    } else {
-      // The log keeps its own order to retire, and refuses this if a newer run has registered.
-      context.log(
-          LogOperation.newBuilder().setRegisterDaemon(record.toBuilder().clearRetirement()), then);
-    }
+    // The log keeps its own order to retire, and refuses this if a newer run has registered.
+    context.log(
+        LogOperation.newBuilder().setRegisterDaemon(record.toBuilder().clearRetirement()), then);
   }
 }

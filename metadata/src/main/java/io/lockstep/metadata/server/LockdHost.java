@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Token;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
@@ -187,10 +186,6 @@ final class LockdHost implements Master {
 
   @Override
   public void endReclaimRight(long session, Consumer<ErrorCode> then) {
-    if (ports.level() < FeatureLevel.FOURTH) {
-      then.accept(ErrorCode.OK);
-      return;
-    }
     serve(
         then,
         ErrorCode.NOT_LEADER,

@@ -3,10 +3,8 @@ package io.lockstep.metadata.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Await;
-import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.wire.PeerIdentity;
-import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.identity.Permissions;
 import io.lockstep.wire.identity.Role;
@@ -16,7 +14,6 @@ import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
-import io.lockstep.wire.message.SetHealRate;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,26 +28,22 @@ class ChangeRecorderTest {
   }
 
   @Test
-  void historyBeginsWithTheUpgrade() throws Exception {
+  void onlyARaiseThatChangesTheLevelIsRecorded() throws Exception {
     MetadataServerOptions options =
-        MetadataServerOptions.single(directory, 0, "test").withFirstLevel(FeatureLevel.SECOND);
+        MetadataServerOptions.single(directory, 0, "test").withFirstLevel(FeatureLevel.SIXTH);
 
     try (MasterFixture master = new MasterFixture(options, 0)) {
       handler = master.server.keepingHistory(master.server);
       Request.Builder list = Request.newBuilder().setListEvents(ListEvents.getDefaultInstance());
-      assertThat(
-              ask(Request.newBuilder().setSetHealRate(SetHealRate.getDefaultInstance())).getCode())
-          .isZero();
-      assertThat(Replies.code(ask(list))).isEqualTo(ErrorCode.NOT_SUPPORTED);
 
-      ask(Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.THIRD)));
       ask(
           Request.newBuilder()
-              .setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.SECOND)));
+              .setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.SEVENTH)));
+      ask(Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.SIXTH)));
       ask(Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()));
       assertThat(ask(list).getListEvents().getEventsList())
           .map(event -> event.getBy() + ": " + event.getText())
-          .containsExactly("here: upgrade cluster: level 3");
+          .containsExactly("here: upgrade cluster: level 7");
     }
   }
 

@@ -16,7 +16,6 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.raft.GroupCommit;
 import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.metadata.server.context.MasterContext;
-import io.lockstep.metadata.server.snapshots.SnapshotScheduler;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerIdentity;
@@ -31,7 +30,6 @@ import io.lockstep.wire.message.OpenCheckpoint;
 import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.ScheduleSnapshots;
 import io.lockstep.wire.message.StartLockd;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -152,19 +150,6 @@ class UpgradesTest {
         };
     assertThatThrownBy(this::masterThatIsAwayPreventsTheRaiseUntilItIsRemoved)
         .hasMessageContaining("does not answer");
-  }
-
-  @Test
-  void scheduleThatMakesRoomIsNotLoggedBelowTheThirdLevel() {
-    raise(2);
-    entries.clear();
-    ScheduleSnapshots.Builder change = ScheduleSnapshots.newBuilder();
-    change.getScheduleBuilder().setMakeRoom(true);
-    List<Reply> replies = new ArrayList<>();
-    SnapshotScheduler.change(context(), change.build(), replies::add);
-    agent.advance(1);
-    assertThat(replies).map(Replies::code).containsExactly(ErrorCode.NOT_SUPPORTED);
-    assertThat(entries).isEmpty();
   }
 
   @Test

@@ -155,7 +155,7 @@ class PassingErrorTest {
 
   @Test
   void waitingForARestartIsCaught() {
-    Patch.of("io.lockstep.metadata.server.sets.MasterSettler", "maybeReopen(config);", "")
+    Patch.of("io.lockstep.metadata.server.sets.MasterSettler", "reopen(config);", "")
         .assertCaughtBy(() -> new PassingErrorTest().fileOutlivesASyncThatFailsOnAllMembers(3));
   }
 

@@ -1,6 +1,5 @@
 package io.lockstep.wire.netty;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Times;
 import io.lockstep.wire.Lanes;
 import io.lockstep.wire.Payload;
@@ -66,7 +65,6 @@ final class ConnectionFlowControl {
   private final long client;
   private final boolean limited;
   private final boolean timed;
-  private final boolean takesNotes;
   private final Runnable onGranted;
 
   /** The oldest first. */
@@ -91,7 +89,6 @@ final class ConnectionFlowControl {
     this.client = Lanes.client(peer.session());
     this.limited = peer.role() != Role.MASTER && peer.role() != Role.STORAGE;
     this.timed = peer.role() == Role.CLIENT && context.options.identity().role() == Role.STORAGE;
-    this.takesNotes = timed && peer.level() >= FeatureLevel.SIXTH;
     this.onGranted = onGranted;
   }
 
@@ -162,7 +159,7 @@ final class ConnectionFlowControl {
 
   /** Whether {@link #maybeNote} may soon have something to say. */
   boolean mayNeedNote() {
-    return takesNotes && (awaitsRoom() || !executing.isEmpty());
+    return timed && (awaitsRoom() || !executing.isEmpty());
   }
 
   /**
@@ -172,7 +169,7 @@ final class ConnectionFlowControl {
    * @param heldBack whether the client has as many unfinished requests as it may have
    */
   @Nullable Busy maybeNote(boolean heldBack, long nowNs) {
-    if (!takesNotes || nowNs - nextNoteNs < 0) {
+    if (!timed || nowNs - nextNoteNs < 0) {
       return null;
     }
     boolean slow = !executing.isEmpty() && nowNs - executing.iterator().next().begunNs >= NOTE_NS;

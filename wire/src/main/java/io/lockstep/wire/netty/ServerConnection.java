@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.Permissions;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.Busy;
@@ -443,7 +444,9 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
       next.payload().release();
       String what = "a " + identity.role() + " may not send " + request.getBodyCase();
       context.peerErrors.add(ctx.channel().remoteAddress(), what, what);
-      responder.reply(Refusal.of(identity, request.getBodyCase(), what));
+      responder.fail(
+          ErrorCode.NOT_PERMITTED,
+          identity.holder().isClient() ? Holder.ONLY_MOUNTS + " (" + what + ")" : what);
     } else if (shed) {
       next.payload().release();
       responder.fail(ErrorCode.BUSY, "too many requests of this client are waiting");

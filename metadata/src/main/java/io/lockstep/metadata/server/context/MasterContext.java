@@ -315,9 +315,6 @@ public final class MasterContext {
 
   /** Begins an operation that also tells the log of a token that lockd has given out (P34). */
   public LogOperation.Builder operationAfter(Token given) {
-    LogOperation.Builder operation = LogOperation.newBuilder();
-    return level() < FeatureLevel.FOURTH
-        ? operation
-        : operation.setGivenToken(Convert.message(given));
+    return LogOperation.newBuilder().setGivenToken(Convert.message(given));
   }
 }

@@ -33,7 +33,7 @@ final class MemberTimes {
     return converted.build();
   }
 
-  /** An older daemon tells no time, and a clock may have been set back since the write. */
+  /** Not every answer tells a time, and a clock may have been set back since the write. */
   private static void shift(ObjectState.Builder object, long aheadNs, long nowNs) {
     long mtimeNs = Convert.nanos(object.getMtime());
     if (mtimeNs != 0) {

@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.names;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.namespace.VolumeInodes;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.message.IndexInodes;
@@ -8,8 +7,8 @@ import io.lockstep.wire.message.LogOperation;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Has the log add the inodes of earlier releases to the index of {@link VolumeInodes}, once the
- * feature level allows it. The store keeps the position. Confined to the master agent.
+ * Has the log add the inodes of earlier releases to the index of {@link VolumeInodes}. The store
+ * keeps the position. Confined to the master agent.
  */
 public final class InodeIndexer {
   /** The steps double from this size on, so that the simulator's few files take several, too. */
@@ -26,7 +25,7 @@ public final class InodeIndexer {
   }
 
   public void tick() {
-    if (!begun && context.level() >= FeatureLevel.FIFTH) {
+    if (!begun) {
       begun = true;
       step(ROWS_FIRST);
     }

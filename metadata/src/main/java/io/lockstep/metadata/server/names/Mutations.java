@@ -408,7 +408,7 @@ public final class Mutations {
                             .build())));
   }
 
-  /** 0 for the first set of the volume, so mounts name no set below feature level 2. */
+  /** 0 for the first set of the volume, which a change need not name. */
   private long currentSet(Id id) {
     long set = sessions.setForCreate(id.session);
     return set == sessions.firstSet(id.session) ? 0 : set;

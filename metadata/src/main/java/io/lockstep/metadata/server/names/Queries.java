@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.names;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
@@ -100,7 +99,7 @@ public final class Queries {
     this.lockd = lockd;
     this.applied = applied;
     this.threads = threads;
-    this.glimpses = new UnloggedSizes(log, openTable);
+    this.glimpses = new UnloggedSizes(openTable);
     this.shown = new ShownNames(namespace);
     this.snapshots = new SnapshotReads(namespace);
     this.sizes = new HeldSizes(log::snapshot, namespace, lockd);
@@ -206,7 +205,7 @@ public final class Queries {
       boolean mayCache =
           request.getReadDirectory().getWithAttributes()
               && (grant.getAsked() || request.getNamesLease() == 0);
-      if (!written.isEmpty() && work.settled == Settled.NONE && mayCache && isAtSecondLevel()) {
+      if (!written.isEmpty() && work.settled == Settled.NONE && mayCache) {
         lockd.releaseClosed(
             written,
             Set.of(LeaseMode.EXCLUSIVE),
@@ -297,12 +296,6 @@ public final class Queries {
   private static Reply withGrant(Reply reply, NamesGrant.Builder grant) {
     boolean any = grant.getAsked() || grant.getFound() || grant.getHeldElsewhere();
     return any ? reply.toBuilder().setNames(grant).build() : reply;
-  }
-
-  private boolean isAtSecondLevel() {
-    try (KvStore.Snapshot state = log.snapshot()) {
-      return state != null && new Catalogue(state).level() >= FeatureLevel.SECOND;
-    }
   }
 
   /** See {@link Master#readForLease}. */

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.names;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
@@ -190,7 +189,7 @@ public final class Reaper {
 
   /** A mount keeps a file open for as long as it keeps the lease (P20). The next pass takes it. */
   private void releaseLeases(List<Long> orphans) {
-    if (!orphans.isEmpty() && ports.level() >= FeatureLevel.SECOND) {
+    if (!orphans.isEmpty()) {
       lockd.releaseClosed(orphans, Set.of(LeaseMode.SHARED, LeaseMode.EXCLUSIVE), () -> {});
     }
   }

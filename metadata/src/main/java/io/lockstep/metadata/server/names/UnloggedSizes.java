@@ -1,10 +1,6 @@
 package io.lockstep.metadata.server.names;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.coverage.RareBranch;
-import io.lockstep.metadata.catalogue.Catalogue;
-import io.lockstep.metadata.kv.KvStore;
-import io.lockstep.metadata.raft.ReplicatedLog;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Glimpse;
@@ -15,18 +11,15 @@ import org.jspecify.annotations.Nullable;
  * Decides when a {@code stat} may show a size and times that only their writer has, and puts them
  * into its answer (P43). Immutable.
  */
-record UnloggedSizes(ReplicatedLog log, OpenTable openTable) {
+record UnloggedSizes(OpenTable openTable) {
   /**
    * The size may be lost with its writer. A program that has the file open could write behind it,
    * and leave a gap. An open counts, too, because it is registered before it asks.
    */
   boolean mayShow(long session, Attributes file) {
-    if (file.hasLayout() || file.getSegment() || openTable.mayBeOpen(session, file.getInode())) {
-      return false;
-    }
-    try (KvStore.Snapshot state = log.snapshot()) {
-      return state != null && new Catalogue(state).level() >= FeatureLevel.FIFTH;
-    }
+    return !file.hasLayout()
+        && !file.getSegment()
+        && !openTable.mayBeOpen(session, file.getInode());
   }
 
   /**

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sessions;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.NearLimitAccounts;
 import io.lockstep.metadata.history.Thresholds;
@@ -71,8 +70,7 @@ public final class AccountMaintenance {
   }
 
   public void tick() {
-    List<Long> volumes =
-        context.level() < FeatureLevel.SIXTH ? null : context.read(Accounts::volumes);
+    List<Long> volumes = context.read(Accounts::volumes);
     if (volumes != null) {
       watches.keySet().retainAll(new HashSet<>(volumes));
       volumes.forEach(this::look);

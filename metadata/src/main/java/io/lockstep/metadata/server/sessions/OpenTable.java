@@ -2,7 +2,6 @@ package io.lockstep.metadata.server.sessions;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Pool;
 import io.lockstep.lockd.lease.LeaseLimits;
 import io.lockstep.wire.Replies;
@@ -32,8 +31,6 @@ import org.slf4j.LoggerFactory;
  * <p>Guarded by its own lock.
  */
 public final class OpenTable {
-  /** Mounts before version 0.5 keep as many leases as they may, whatever their heap. */
-  private static final int OLD_MOUNT_LEASES_MAX = 8_192;
 
   /** The answer to a request for which its session has no room. */
   public static final Reply FULL =
@@ -387,16 +384,13 @@ public final class OpenTable {
   /**
    * How many files a session may keep open and leased without using them (P20): an equal share, or
    * all that the others leave. Three eighths of lockd's limit remain for files that are in use.
-   *
-   * @param level the highest feature level that its mount knows
    */
-  public int leaseBudget(long id, int level, int leasesMax) {
+  public int leaseBudget(long id, int leasesMax) {
     synchronized (lock) {
       Session own = sessions.get(id);
       long ofOthers = opened - (own == null ? 0 : own.inodes.size());
       long keptMax = keptMax(leasesMax);
-      int budget = (int) Math.max(keptMax / Math.max(1, sessions.size()), keptMax - ofOthers);
-      return level < FeatureLevel.FIFTH ? Math.min(budget, OLD_MOUNT_LEASES_MAX) : budget;
+      return (int) Math.max(keptMax / Math.max(1, sessions.size()), keptMax - ofOthers);
     }
   }
 

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sessions;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Delegations;
 import io.lockstep.metadata.catalogue.Quota;
 import io.lockstep.metadata.kv.KvReader;
@@ -73,11 +72,9 @@ public final class Quotas {
     return held == null || allowsDelegations(volume) ? List.of() : held;
   }
 
-  private QuotaRoom roomOf(Quota quota) {
+  private static QuotaRoom roomOf(Quota quota) {
     QuotaRoom room = quota.room();
-    return room.toBuilder()
-        .setTakesClosed(room.hasBytes() && ports.level() >= FeatureLevel.THIRD)
-        .build();
+    return room.toBuilder().setTakesClosed(room.hasBytes()).build();
   }
 
   private static QuotaRoom roomOf(Accounts accounts, long account) {
@@ -97,7 +94,7 @@ public final class Quotas {
     long volume = sessions.volume(session);
     Optional<QuotaRoom> found =
         account == 0
-            ? of(volume).map(this::roomOf)
+            ? of(volume).map(Quotas::roomOf)
             : Optional.ofNullable(
                 ports.read(state -> roomOf(new Accounts(state, volume), account)));
     return found

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.Room;
 import io.lockstep.core.SetConfig;
@@ -95,10 +94,8 @@ public final class DeletedVolumes {
     }
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(request.getName()));
     Set<UUID> holders = volume == null ? Set.of() : holders(volume);
-    boolean mayWait = ports.level() >= FeatureLevel.SIXTH && !request.getNow();
     volumes.delete(
         request,
-        mayWait,
         reply -> {
           if (reply.getVolume().getVolume().getState().equals(Deletions.STATE)) {
             tick();
@@ -121,29 +118,13 @@ public final class DeletedVolumes {
   }
 
   private void endOnOrder(DeleteVolume request, Consumer<Reply> then) {
-    if (ports.level() < FeatureLevel.SIXTH) {
-      then.accept(needsLevel());
-    } else {
-      volumes.retire(
-          RetireVolume.newBuilder()
-              .setVolume(request.getVolume())
-              .setDeletion(request.getDeletion()),
-          reply -> then.accept(Replies.code(reply) == ErrorCode.NOT_FOUND ? Replies.OK : reply));
-    }
+    volumes.retire(
+        RetireVolume.newBuilder().setVolume(request.getVolume()).setDeletion(request.getDeletion()),
+        reply -> then.accept(Replies.code(reply) == ErrorCode.NOT_FOUND ? Replies.OK : reply));
   }
 
   public void undelete(UndeleteVolume request, Consumer<Reply> then) {
-    if (ports.level() < FeatureLevel.SIXTH) {
-      then.accept(needsLevel());
-    } else {
-      ports.log(LogOperation.newBuilder().setUndeleteVolume(request), then);
-    }
-  }
-
-  private static Reply needsLevel() {
-    return Replies.failure(
-        ErrorCode.NOT_SUPPORTED,
-        "below feature level 6, a deletion is final: run lockstep cluster upgrade");
+    ports.log(LogOperation.newBuilder().setUndeleteVolume(request), then);
   }
 
   /** Notes what the daemon's changes lack, and tells it for how much room they may wait. */
@@ -182,8 +163,7 @@ public final class DeletedVolumes {
 
   /** Called about every half second. */
   public void tick() {
-    List<VolumeRecord> all =
-        ports.level() < FeatureLevel.SIXTH ? null : ports.catalogue(Catalogue::volumes);
+    List<VolumeRecord> all = ports.catalogue(Catalogue::volumes);
     if (all == null) {
       return;
     }

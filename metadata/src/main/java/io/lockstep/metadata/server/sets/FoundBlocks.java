@@ -62,7 +62,7 @@ final class FoundBlocks {
     });
     // A deleted file is exempt from quotas only with the blocks that it had when it was closed.
     changed.forEach((inode, known) -> {
-      if (known != null && known.getNlink() == 0 && level >= FeatureLevel.THIRD) {
+      if (known != null && known.getNlink() == 0) {
         report.addClosed(inode);
       }
     });

@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.sets;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
@@ -123,7 +122,7 @@ public final class Growth {
           && space.freeBytes() > ROOM_SHARE_MIN * space.totalBytes()) {
         withRoom.add(volume.getVolume());
       }
-      if (heardAll && mayGrow()) {
+      if (heardAll) {
         newSets.tick(
             volume,
             volume.hasDeletion()
@@ -183,23 +182,16 @@ public final class Growth {
 
   /** By any thread. What a mount must know before its first write to a volume. */
   public GrowthTerms firstTerms(long id) {
-    VolumeRecord volume =
-        ports.level() < FeatureLevel.THIRD
-            ? null
-            : ports.catalogue(catalogue -> catalogue.volume(id));
+    VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(id));
     return GrowthTerms.newBuilder()
         .setSegmentBytes(volume == null ? 0 : Layouts.segmentBytes(volume.getOptions()))
-        .setLevel(ports.level() < FeatureLevel.FOURTH ? 0 : ports.level())
+        .setLevel(ports.level())
         .addAllNearlyFullSets(nearlyFull.getOrDefault(id, List.of()))
         .build();
   }
 
   public GrowthTerms terms(long volume) {
     return firstTerms(volume).toBuilder().setHasRoom(withRoom.contains(volume)).build();
-  }
-
-  private boolean mayGrow() {
-    return ports.level() >= FeatureLevel.SECOND;
   }
 
   /** The space of all disks that the volume can use. */
@@ -209,7 +201,7 @@ public final class Growth {
     List<DiskPool.Disk> disks = pool.usable();
     // The members of a volume with a class may be on other disks, whose room does not count.
     boolean few = diskClass.isEmpty() ? disks.size() <= volume.getReplicas() : disks.isEmpty();
-    if (!mayGrow() || few) {
+    if (few) {
       disks = configs(volume).flatMap(set -> pool.of(set.readers()).stream()).distinct().toList();
     }
     return DiskPool.space(disks, volume.getReplicas());

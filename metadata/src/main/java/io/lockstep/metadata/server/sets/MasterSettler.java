@@ -2,7 +2,6 @@ package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -198,7 +197,7 @@ public final class MasterSettler {
         // The first pauses are short: most failures end with the next configuration.
         long pauseNs = Math.min(RETRY_MAX_NS, RETRY_NS << Math.min(failures++ / 4, 5));
         if (code == ErrorCode.NEEDS_REOPENING) {
-          maybeReopen(config);
+          reopen(config);
           retry(ErrorCode.IO_ERROR, pauseNs);
         } else if (result.failed() == null) {
           retry(code, pauseNs);
@@ -209,14 +208,12 @@ public final class MasterSettler {
     }
 
     /** No copy in step is whole. The mounts must hear of that before a lost one serves (I14). */
-    private void maybeReopen(SetConfig under) {
-      if (ports.level() >= FeatureLevel.THIRD) {
-        RareBranch.SETTLING_REOPENS_SET.reach();
-        board.reopen(
-            set,
-            under.epoch(),
-            "all members in step have failed a write or sync of inode " + fileOf(inode));
-      }
+    private void reopen(SetConfig under) {
+      RareBranch.SETTLING_REOPENS_SET.reach();
+      board.reopen(
+          set,
+          under.epoch(),
+          "all members in step have failed a write or sync of inode " + fileOf(inode));
     }
 
     /** A power cut may have brought the marks back, which lockd has left to this settling (P3). */

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Shell;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.namespace.LostNames;
@@ -103,8 +102,7 @@ public final class NameRemoval {
             name.inode());
       }
     }
-    if (ports.level() >= FeatureLevel.THIRD
-        && !plan(volume, lost -> lost.listing(names)).isEmpty()) {
+    if (!plan(volume, lost -> lost.listing(names)).isEmpty()) {
       String text =
           "files of volume %s have lost their names, because no replica has their bytes: lost+found/missing lists them"
               .formatted(volume.getName());

@@ -1,8 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
-import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Range;
@@ -17,7 +15,6 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ClearDirty;
-import io.lockstep.wire.message.DaemonRecord;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.RefreshInodes;
@@ -260,18 +257,11 @@ final class ObjectSettling {
 
   private void pull(Member source, List<Member> copying, Runnable next) {
     Request pull = settleRequest(source, REPORT_MS);
-    int calls = copying.stream().anyMatch(this::answersOnlyAtTheEnd) ? PULL_CALLS : 1;
     ports.askAll(
         copying,
         _ -> pull,
-        TimeUnit.MILLISECONDS.toNanos(REPORT_MS) + calls * ports.times().memberCallNs(),
+        TimeUnit.MILLISECONDS.toNanos(REPORT_MS) + ports.times().memberCallNs(),
         pulled -> onPulled(source, copying, pulled, next));
-  }
-
-  /** A newer daemon reports its progress at any feature level. */
-  private boolean answersOnlyAtTheEnd(Member member) {
-    DaemonRecord daemon = ports.catalogue(all -> all.daemon(member.daemon()));
-    return daemon != null && Build.parse(daemon.getVersion()).level() < FeatureLevel.SECOND;
   }
 
   /**
@@ -453,10 +443,8 @@ final class ObjectSettling {
         RefreshInodes.Update.newBuilder()
             .setInode(inode)
             .setToken(Convert.message(rules.settlingToken(token, writer)))
-            .setSize(settled.getSize());
-    if (ports.level() >= FeatureLevel.FOURTH) {
-      update.setWriter(Convert.message(writer));
-    }
+            .setSize(settled.getSize())
+            .setWriter(Convert.message(writer));
     if (settled.hasAllocated()) {
       update.setAllocated(settled.getAllocated());
     }

@@ -3,7 +3,6 @@ package io.lockstep.metadata.server.sets;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.DiskClass;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.catalogue.Deletions;
@@ -66,10 +65,6 @@ public final class Placement {
   /** A round reads all sets, so a large cluster gets fewer rounds. */
   private static final long REST_PER_SET_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
-  private static final Reply NEEDS_THIRD_LEVEL =
-      Replies.failure(
-          ErrorCode.NOT_SUPPORTED, "this needs feature level 3: run lockstep cluster upgrade");
-
   private final MasterContext ports;
   private final Daemons daemons;
   private final ReplicaSets board;
@@ -123,7 +118,7 @@ public final class Placement {
   private Plan advance(Map<Long, LoggedSet> sets, SetRepair settings) {
     Planner.Policy policy =
         new Planner.Policy(
-            isAutomatic() && hasHeardAll(),
+            hasHeardAll(),
             TimeUnit.MILLISECONDS.toNanos(settings.getAfterMs()),
             settings.getPaused());
     Plan plan = planner.onTick(layout(sets), policy, changes.joining(), ports.nowNs());
@@ -173,11 +168,6 @@ public final class Placement {
     return heldUp.isPresent()
         && forecast(daemons.disksWith(daemons.freedBy(sets, nowNs), nowNs))
             .gainsOver(daemons.disks(nowNs), heldUp.get());
-  }
-
-  /** Below this level nobody could pause repairs, and an older leader would not finish them. */
-  private boolean isAutomatic() {
-    return ports.level() >= FeatureLevel.SECOND;
   }
 
   private boolean hasHeardAll() {
@@ -381,9 +371,7 @@ public final class Placement {
 
   /** Logs a zone, a class, or that a daemon shall not retire after all. */
   public void configure(ConfigureDaemon change, Consumer<Reply> then) {
-    if (ports.level() < FeatureLevel.THIRD) {
-      then.accept(NEEDS_THIRD_LEVEL);
-    } else if (!change.getDiskClass().isEmpty() && !DiskClass.isWord(change.getDiskClass())) {
+    if (!change.getDiskClass().isEmpty() && !DiskClass.isWord(change.getDiskClass())) {
       then.accept(Replies.failure(ErrorCode.INVALID_ARGUMENT, "a class is " + DiskClass.EXPECTED));
     } else {
       ports.log(LogOperation.newBuilder().setConfigureDaemon(change), then);
@@ -419,9 +407,6 @@ public final class Placement {
   }
 
   private Reply checkReplicas(ChangeVolume change) {
-    if (ports.level() < FeatureLevel.THIRD) {
-      return NEEDS_THIRD_LEVEL;
-    }
     String bad = VolumeOperations.badReplicas(change.getReplicas());
     if (bad != null) {
       return Replies.failure(ErrorCode.INVALID_ARGUMENT, bad);
@@ -437,13 +422,8 @@ public final class Placement {
     if (change.getAfterMs() < 0) {
       then.accept(
           Replies.failure(ErrorCode.INVALID_ARGUMENT, "the time before a repair is too long"));
-    } else if (isAutomatic()) {
-      ports.log(LogOperation.newBuilder().setSetRepair(change), then);
     } else {
-      then.accept(
-          Replies.failure(
-              ErrorCode.CONFLICT,
-              "automatic repair needs feature level 2: lockstep cluster upgrade"));
+      ports.log(LogOperation.newBuilder().setSetRepair(change), then);
     }
   }
 
@@ -469,7 +449,7 @@ public final class Placement {
                         places.containsKey(daemon)
                             && places.get(daemon).retirement() != null
                             && !isStuck(daemon))
-                .setRepairAfterMs(isAutomatic() ? settings.getAfterMs() : 0)
+                .setRepairAfterMs(settings.getAfterMs())
                 .setPaused(settings.getPaused()))
         .build();
   }

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
@@ -71,7 +70,7 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
           CopyJudge.Heard source = set.heard().apply(newest.daemon());
           sources.add(describe(newest.daemon(), source));
           FallBack.Builder fallback = FallBack.newBuilder().setSet(config.set());
-          fallback.setStamp(context.level() < FeatureLevel.FIFTH ? 0 : source.stamp());
+          fallback.setStamp(source.stamp());
           fallback.setExpectedEpoch(config.epoch()).setDaemon(Convert.message(newest.daemon()));
           fallbacks.add(LogOperation.newBuilder().setFallBack(fallback));
         }
@@ -121,10 +120,6 @@ public record ReplicaOrders(MasterContext context, Daemons daemons, OldCopies ol
   }
 
   private List<CopyJudge> setsOf(String name) throws Outcome {
-    if (context.level() < FeatureLevel.FOURTH) {
-      throw new Outcome(
-          ErrorCode.NOT_SUPPORTED, "this needs feature level 4: run lockstep cluster upgrade");
-    }
     VolumeRecord volume = context.catalogue(catalogue -> catalogue.volume(name));
     List<Long> ids = volume == null ? List.of() : volume.getSetsList();
     List<CopyJudge> sets = context.catalogue(catalogue -> oldCopies.judges(catalogue, ids));

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -429,7 +428,7 @@ public final class ReplicaSets {
     VolumeRecord volume =
         kept == null ? null : ports.catalogue(catalogue -> catalogue.volume(kept.volume()));
     Set<Long> named = volume == null ? Set.of() : MissingSets.named(volume);
-    return named.size() > 1 && ports.level() >= FeatureLevel.FOURTH ? named : Set.of();
+    return named.size() > 1 ? named : Set.of();
   }
 
   private SetConfigMessage message(SetConfig config) {

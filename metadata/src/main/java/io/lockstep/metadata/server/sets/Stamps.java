@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.Lineage;
 import io.lockstep.metadata.catalogue.StampTable;
@@ -49,7 +48,7 @@ public final class Stamps {
 
   /** Whether neither the log nor the daemon seems old. If one does, a registration decides. */
   public boolean agreesWith(UUID daemon, DaemonMemory memory) {
-    if (context.level() < FeatureLevel.FOURTH || !memory.hasOwn()) {
+    if (!memory.hasOwn()) {
       return memory.getLog().getIndex() <= context.appliedIndex();
     }
     return memory.getOwn().getStamp() >= unlogged.getOrDefault(daemon, 0L)
@@ -75,14 +74,11 @@ public final class Stamps {
     }
   }
 
-  /** What to tell a daemon; empty below feature level 4. */
+  /** What to tell a daemon; empty once the master is closed. */
   public LogStamp of(UUID daemon) {
     // Before the state is read, so that its lineage covers this entry.
     long index = context.appliedIndex();
-    LogStamp stamp =
-        context.level() < FeatureLevel.FOURTH
-            ? null
-            : context.read(state -> of(daemon, new StampTable(state), index));
+    LogStamp stamp = context.read(state -> of(daemon, new StampTable(state), index));
     return stamp == null ? LogStamp.getDefaultInstance() : stamp;
   }
 
@@ -98,7 +94,7 @@ public final class Stamps {
 
   private void log(boolean advance, Runnable then) {
     // Without a witness, an entry would only help an old log to overtake the true one.
-    if (unlogged.isEmpty() || context.level() < FeatureLevel.FOURTH) {
+    if (unlogged.isEmpty()) {
       then.run();
       return;
     }

@@ -42,7 +42,7 @@ public final class TakenSpace {
     return volume.toBuilder().setTakenBytes(sum).build();
   }
 
-  /** A daemon of version 0.4 does not report that it has measured 0 bytes. */
+  /** A replica without objects needs no measuring. */
   private long bytes(Member member, long set) {
     Daemons.Daemon daemon = daemons.get(member.daemon());
     ReplicaRow row = daemon == null ? null : daemon.replica(set);

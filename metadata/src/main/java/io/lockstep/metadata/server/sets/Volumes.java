@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
@@ -97,9 +96,6 @@ public final class Volumes {
     }
     if (bad == null) {
       bad = VolumeOperations.badMinReplicas(replicas, minReplicas);
-    }
-    if (request.hasOptions() && ports.level() < FeatureLevel.SECOND) {
-      bad = "options of a volume need feature level 2: run lockstep cluster upgrade";
     }
     if (bad != null) {
       then.accept(Replies.failure(ErrorCode.INVALID_ARGUMENT, bad));
@@ -312,10 +308,7 @@ public final class Volumes {
 
   // ---- delete
 
-  /**
-   * @param waits whether the volume may wait for an undelete
-   */
-  void delete(DeleteVolume request, boolean waits, Consumer<Reply> then) {
+  void delete(DeleteVolume request, Consumer<Reply> then) {
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(request.getName()));
     boolean gone = volume == null || volume.getVolume() != request.getVolume();
     if (gone && request.getVolume() != 0) {
@@ -326,7 +319,7 @@ public final class Volumes {
           Replies.failure(
               ErrorCode.NOT_FOUND, "there is no volume named '" + request.getName() + "'"));
     } else {
-      retire(order(volume).setForce(request.getForce()).setWaits(waits), then);
+      retire(order(volume).setForce(request.getForce()).setWaits(!request.getNow()), then);
     }
   }
 

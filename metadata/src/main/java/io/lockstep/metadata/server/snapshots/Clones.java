@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -139,8 +138,7 @@ public final class Clones {
     }
 
     void log(AdvanceClone.Builder step) {
-      step.setVolume(volume.getVolume()).setRowsMax(ROWS_PER_ENTRY);
-      step.setBatches(ports.level() >= FeatureLevel.FIFTH);
+      step.setVolume(volume.getVolume()).setRowsMax(ROWS_PER_ENTRY).setBatches(true);
       ports.log(LogOperation.newBuilder().setAdvanceClone(step), this::onLogged);
     }
 

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
@@ -40,8 +39,8 @@ import org.slf4j.LoggerFactory;
  * member that is being healed is asked when the others are done. It shares the object if it has
  * healed that, and otherwise leaves the copy to its heal (P41).
  *
- * <p>Below feature level 5, such a member must fetch every byte. If it alone holds the copy up, it
- * is reported: the next try leaves a pending mark about it.
+ * <p>For a clone, such a member must fetch every byte. If it alone holds the copy up, it is
+ * reported: the next try leaves a pending mark about it.
  *
  * <p>Nobody may write either object meanwhile. After a failure the copy may be half on some
  * members, and the caller deletes it.
@@ -124,10 +123,7 @@ public final class ObjectCopy {
       sealWhole();
       return;
     }
-    boolean healsCopies =
-        ports.level() >= FeatureLevel.FIFTH
-            && order.origin().set() == config.set()
-            && settler.settlesHealingLast();
+    boolean healsCopies = order.origin().set() == config.set() && settler.settlesHealingLast();
     for (Member member : config.writers()) {
       (healsCopies && member.mode() == MemberMode.WO ? later : copying).add(member);
     }

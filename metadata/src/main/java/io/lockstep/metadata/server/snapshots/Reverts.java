@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.namespace.Reverting;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sets.MasterSettler;
@@ -59,8 +58,10 @@ public final class Reverts {
     }
 
     void log(AdvanceRevert.Builder step) {
-      step.setVolume(volume.getVolume()).setRequestId(requestId).setRowsMax(ROWS_PER_ENTRY);
-      step.setBatches(ports.level() >= FeatureLevel.FIFTH);
+      step.setVolume(volume.getVolume())
+          .setRequestId(requestId)
+          .setRowsMax(ROWS_PER_ENTRY)
+          .setBatches(true);
       ports.log(LogOperation.newBuilder().setAdvanceRevert(step), this::onLogged);
     }
 

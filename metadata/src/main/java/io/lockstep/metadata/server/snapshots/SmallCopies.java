@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -84,9 +83,8 @@ final class SmallCopies {
   }
 
   /** A member that heals in either set has no sources of its own. */
-  private boolean isPossible(SetConfig from, SetConfig to) {
-    return ports.level() >= FeatureLevel.FIFTH
-        && from.open()
+  private static boolean isPossible(SetConfig from, SetConfig to) {
+    return from.open()
         && !to.readers().isEmpty()
         && to.writers().stream()
             .allMatch(member -> isInStep(member) && isInStep(from.memberOn(member.daemon())));

@@ -100,8 +100,7 @@ public final class SnapshotEviction {
                 snapshot.getEverySeconds() == 0 ? "master" : "schedule",
                 snapshot.getName());
     LOG.warn("{}", text);
-    // Such schedules need feature level 3. The warning goes first, as the leader may die in
-    // between.
+    // The warning goes first, as the leader may die in between.
     context.warn("snapshot-dropped", volume.getName(), text, snapshot.getSnapshot(), _ -> {});
     snapshots.retire(volume.getVolume(), snapshot.getSnapshot(), _ -> {});
   }

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.catalogue.Catalogue;
@@ -147,10 +146,6 @@ public final class SnapshotReads {
 
   private Reply changes(KvReader state, long session, ListChanges request) {
     Catalogue catalogue = new Catalogue(state);
-    if (catalogue.level() < FeatureLevel.SIXTH) {
-      return Replies.failure(
-          ErrorCode.NOT_SUPPORTED, "this needs feature level 6: run lockstep cluster upgrade");
-    }
     VolumeRecord volume =
         request.getVolume().isEmpty()
             ? catalogue.volume(volumeOf(catalogue, session))

@@ -1,14 +1,9 @@
 package io.lockstep.metadata.server.snapshots;
 
-import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Schedules;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CreateSnapshot;
-import io.lockstep.wire.message.LogOperation;
-import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.ScheduleSnapshots;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.SnapshotSchedule;
 import io.lockstep.wire.message.VolumeRecord;
@@ -20,7 +15,6 @@ import java.util.HashSet;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,17 +43,6 @@ public final class SnapshotScheduler {
   public SnapshotScheduler(MasterContext ports, Snapshots snapshots) {
     this.ports = ports;
     this.snapshots = snapshots;
-  }
-
-  /** Logs the change of a schedule, if the feature level allows its fields (P19). */
-  public static void change(MasterContext context, ScheduleSnapshots change, Consumer<Reply> then) {
-    if (change.getSchedule().getMakeRoom() && context.level() < FeatureLevel.THIRD) {
-      then.accept(
-          Replies.failure(
-              ErrorCode.NOT_SUPPORTED, "this needs feature level 3: run lockstep cluster upgrade"));
-    } else {
-      context.log(LogOperation.newBuilder().setScheduleSnapshots(change), then);
-    }
   }
 
   /** Called about every half second for each volume, while this master leads. */

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.snapshots;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.lockd.server.Lockd;
@@ -306,10 +305,6 @@ public final class Snapshots {
       return Replies.failure(ErrorCode.INVALID_ARGUMENT, bad);
     }
     boolean undoes = !request.getBeforeRevertTo().isEmpty();
-    if (undoes && ports.level() < FeatureLevel.SIXTH) {
-      return Replies.failure(
-          ErrorCode.NOT_SUPPORTED, "this needs feature level 6: run lockstep cluster upgrade");
-    }
     Reply refusal = SnapshotOperations.refusal(all, request.getName(), undoes);
     if (refusal != null) {
       return refusal;

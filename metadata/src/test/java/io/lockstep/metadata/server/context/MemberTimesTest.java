@@ -24,7 +24,7 @@ class MemberTimesTest {
   }
 
   @Test
-  void olderDaemonIsBelievedUpToNow() {
+  void answerWithoutATimeIsBelievedUpToNow() {
     assertThat(converted(900, 0)).isEqualTo(900);
     assertThat(converted(4_900, 0)).isEqualTo(1_010);
   }

@@ -2,7 +2,6 @@ package io.lockstep.metadata.server.sessions;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.core.FeatureLevel;
 import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -137,11 +136,11 @@ class OpenTableTest {
   void sessionKeepsWhatTheOthersLeaveAndAtLeastItsShare() {
     LongStream.rangeClosed(1, 10).forEach(id -> table.add(party(id)));
     LongStream.range(0, 480).forEach(inode -> table.open(1, inode));
-    assertThat(table.leaseBudget(1, FeatureLevel.FIFTH, 800)).isEqualTo(500);
-    assertThat(table.leaseBudget(2, FeatureLevel.FIFTH, 800)).isEqualTo(50);
+    assertThat(table.leaseBudget(1, 800)).isEqualTo(500);
+    assertThat(table.leaseBudget(2, 800)).isEqualTo(50);
     LongStream.range(1_000, 1_050).forEach(inode -> table.open(2, inode));
-    assertThat(table.leaseBudget(1, FeatureLevel.FIFTH, 800)).isEqualTo(450);
-    assertThat(table.leaseBudget(1, FeatureLevel.FIFTH, 8_000)).isEqualTo(4_950);
+    assertThat(table.leaseBudget(1, 800)).isEqualTo(450);
+    assertThat(table.leaseBudget(1, 8_000)).isEqualTo(4_950);
   }
 
   @Test
@@ -152,17 +151,11 @@ class OpenTableTest {
         table.open(session, inode);
       }
     }
-    assertThat(table.leaseBudget(1, FeatureLevel.FIFTH, 800)).isGreaterThan(12);
+    assertThat(table.leaseBudget(1, 800)).isGreaterThan(12);
     assertThat(table.isCrowded(800)).isFalse();
     assertThat(table.isCrowded(600)).isTrue();
 
     LongStream.rangeClosed(1, 100).forEach(table::remove);
     assertThat(table.isCrowded(600)).isFalse();
-  }
-
-  @Test
-  void mountThatIgnoresItsHeapGetsAFixedLimit() {
-    table.add(party(1));
-    assertThat(table.leaseBudget(1, FeatureLevel.FOURTH, 80_000)).isEqualTo(8_192);
   }
 }
