@@ -214,7 +214,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
                 context.options.limits().handshakeNs(),
                 TimeUnit.NANOSECONDS);
     Hello hello = handshake.hello();
-    context.writer.write(channel, FrameType.HELLO, hello, Payload.EMPTY);
+    FrameWriter.write(channel, FrameType.HELLO, hello, Payload.EMPTY);
     channel.flush();
   }
 
@@ -238,7 +238,6 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
     }
     frame.payload().release();
     if (welcome && frame.type() == FrameType.PUSH) {
-      context.counters.onPush();
       Push push = (Push) frame.message();
       if (push.hasBusy()) {
         onBusy(push.getBusy());
@@ -280,7 +279,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
       if (handshake.state() == ClientHandshake.State.AWAIT_REPLY) {
         HelloProof proof = handshake.onReply(reply);
         refuseIfOther(reply.getDaemon());
-        context.writer.write(channel, FrameType.HELLO_PROOF, proof, Payload.EMPTY);
+        FrameWriter.write(channel, FrameType.HELLO_PROOF, proof, Payload.EMPTY);
         channel.flush();
         if (handshake.state() == ClientHandshake.State.FAILED) {
           throw ClientHandshake.wrongSecret();
@@ -345,9 +344,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
             request,
             Request.TIMEOUT_MS_FIELD_NUMBER,
             Math.max(1, Math.min(leftMs, Integer.MAX_VALUE)));
-    context
-        .writer
-        .write(channel, FrameType.REQUEST, request, call.takePayload())
+    FrameWriter.write(channel, FrameType.REQUEST, request, call.takePayload())
         .addListener(done -> {
           if (!done.isSuccess()) {
             onBroken(done.cause());
@@ -365,7 +362,6 @@ final class ClientConnection extends ChannelInboundHandlerAdapter implements Pen
       payload.release(); // Too late: the caller already got TIMED_OUT.
       return;
     }
-    context.counters.onReply();
     peer.finish(call, reply, payload);
     maybeClose();
   }

@@ -8,7 +8,6 @@ import java.util.concurrent.atomic.AtomicLong;
 final class ClientContext {
   final ClientOptions options;
   final TransportCounters counters = new TransportCounters();
-  final FrameWriter writer = new FrameWriter(counters);
   final PeerErrors peerErrors = new PeerErrors();
   final AtomicLong cluster;
   private final AtomicLong connections = new AtomicLong();

@@ -12,17 +12,13 @@ import java.nio.ByteBuffer;
 
 /**
  * Writes frames into the outbound buffer of a channel. Must be called on the event loop of the
- * channel. Immutable, but for the counters.
+ * channel. Immutable.
  */
 final class FrameWriter {
   /** Copying so few bytes costs less than sending a frame in three parts. */
   private static final int COPIED_BYTES_MAX = 16 << 10;
 
-  private final TransportCounters counters;
-
-  FrameWriter(TransportCounters counters) {
-    this.counters = counters;
-  }
+  private FrameWriter() {}
 
   /**
    * Writes one frame without flushing, and releases {@code payload} once it is sent or lost. The
@@ -30,15 +26,15 @@ final class FrameWriter {
    * socket as it is. A payload on the heap is copied into the frame, since the socket would have to
    * copy it anyway.
    */
-  ChannelFuture write(ChannelOutboundInvoker out, FrameType type, byte[] header, Payload payload) {
-    counters.onBytesOut(FrameFormat.OVERHEAD_BYTES + header.length + payload.sizeBytes());
+  static ChannelFuture write(
+      ChannelOutboundInvoker out, FrameType type, byte[] header, Payload payload) {
     ByteBuffer[] bytes = payload.buffers();
     return payload.sizeBytes() > COPIED_BYTES_MAX && isDirect(bytes)
         ? writeAside(out, type, header, payload, bytes)
         : writeInOne(out, type, header, payload, bytes);
   }
 
-  ChannelFuture write(
+  static ChannelFuture write(
       ChannelOutboundInvoker out, FrameType type, MessageLite header, Payload payload) {
     return write(out, type, header.toByteArray(), payload);
   }

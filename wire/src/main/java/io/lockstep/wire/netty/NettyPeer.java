@@ -249,7 +249,6 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
       call.timer = loop.schedule(() -> onTimeout(call), BUSY_NS, TimeUnit.NANOSECONDS);
       return;
     }
-    context.counters.onTimeout();
     waiting.remove(call);
     PendingCall.Carrier connection = call.connection;
     String where = connection == null ? " (not sent)" : "";
@@ -287,7 +286,6 @@ final class NettyPeer implements Peer, ClientConnection.Owner {
   }
 
   private void disconnected(PendingCall call, Outcome reason) {
-    context.counters.onDisconnect();
     fail(call, reason.code(), reason.getMessage());
   }
 

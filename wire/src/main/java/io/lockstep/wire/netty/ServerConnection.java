@@ -308,16 +308,14 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     String kind = code == ErrorCode.UNAUTHENTICATED ? reply.getMessage() : code.name();
     context.peerErrors.add(ctx.channel().remoteAddress(), kind, reply.getMessage());
     state = State.RETIRED;
-    context
-        .writer
-        .write(ctx, FrameType.HELLO_REPLY, reply, Payload.EMPTY)
+    FrameWriter.write(ctx, FrameType.HELLO_REPLY, reply, Payload.EMPTY)
         .addListener(ChannelFutureListener.CLOSE);
     ctx.flush();
     maybeFinish();
   }
 
   private void send(FrameType type, MessageLite message) {
-    context.writer.write(ctx, type, message, Payload.EMPTY);
+    FrameWriter.write(ctx, type, message, Payload.EMPTY);
     ctx.flush();
   }
 
@@ -509,14 +507,13 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
   private Future<Void> write(long call, Reply reply, Payload payload) {
     byte[] header = FrameFormat.withNumber(reply.toByteArray(), Reply.CALL_FIELD_NUMBER, call);
     String excess = FrameFormat.excess(header.length, payload);
-    context.counters.onReply();
     if (excess == null) {
-      return context.writer.write(ctx, FrameType.REPLY, header, payload);
+      return FrameWriter.write(ctx, FrameType.REPLY, header, payload);
     }
     payload.release();
     log.error("answer cannot be sent: {}", excess);
     Reply failure = Replies.failure(ErrorCode.IO_ERROR, "the answer is too large: " + excess);
-    return context.writer.write(
+    return FrameWriter.write(
         ctx, FrameType.REPLY, failure.toBuilder().setCall(call).build(), Payload.EMPTY);
   }
 
@@ -604,10 +601,7 @@ final class ServerConnection extends ChannelInboundHandlerAdapter
     if (closeIfHalting()) {
       return;
     }
-    context.counters.onPush();
-    context
-        .writer
-        .write(ctx, FrameType.PUSH, push, Payload.EMPTY)
+    FrameWriter.write(ctx, FrameType.PUSH, push, Payload.EMPTY)
         .addListener(_ -> pushesUnderWay.decrementAndGet());
     ctx.flush();
   }

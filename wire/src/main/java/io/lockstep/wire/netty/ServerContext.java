@@ -25,7 +25,6 @@ final class ServerContext {
   final ServerOptions options;
   final RequestHandler handler;
   final TransportCounters counters = new TransportCounters();
-  final FrameWriter writer = new FrameWriter(counters);
   final PeerErrors peerErrors = new PeerErrors();
   final SharedLoad load = new SharedLoad();
   final OldestRequest progress = new OldestRequest();

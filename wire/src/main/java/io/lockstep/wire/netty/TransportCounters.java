@@ -11,13 +11,8 @@ public final class TransportCounters {
   private final LongAdder refusedHandshakes = new LongAdder();
   private final LongAdder garbage = new LongAdder();
   private final LongAdder requests = new LongAdder();
-  private final LongAdder replies = new LongAdder();
-  private final LongAdder timeouts = new LongAdder();
-  private final LongAdder disconnects = new LongAdder();
   private final LongAdder busy = new LongAdder();
-  private final LongAdder pushes = new LongAdder();
   private final LongAdder bytesIn = new LongAdder();
-  private final LongAdder bytesOut = new LongAdder();
 
   /** Connections whose handshake succeeded. */
   public long connections() {
@@ -39,37 +34,13 @@ public final class TransportCounters {
     return requests.sum();
   }
 
-  /** Replies received (client) or sent (server). */
-  public long replies() {
-    return replies.sum();
-  }
-
-  /** Calls that got no answer in time. */
-  public long timeouts() {
-    return timeouts.sum();
-  }
-
-  /** Calls that ended because the connection broke or could not be made. */
-  public long disconnects() {
-    return disconnects.sum();
-  }
-
   /** Calls refused because too many were open, and connections over the limit. */
   public long busy() {
     return busy.sum();
   }
 
-  /** Pushes received (client) or sent (server). */
-  public long pushes() {
-    return pushes.sum();
-  }
-
   public long bytesIn() {
     return bytesIn.sum();
-  }
-
-  public long bytesOut() {
-    return bytesOut.sum();
   }
 
   void onConnection() {
@@ -88,31 +59,11 @@ public final class TransportCounters {
     requests.increment();
   }
 
-  void onReply() {
-    replies.increment();
-  }
-
-  void onTimeout() {
-    timeouts.increment();
-  }
-
-  void onDisconnect() {
-    disconnects.increment();
-  }
-
   void onBusy() {
     busy.increment();
   }
 
-  void onPush() {
-    pushes.increment();
-  }
-
   void onBytesIn(long count) {
     bytesIn.add(count);
-  }
-
-  void onBytesOut(long count) {
-    bytesOut.add(count);
   }
 }

@@ -12,7 +12,7 @@ final class Frames {
 
   static byte[] encode(FrameType type, MessageLite message, Payload payload) {
     EmbeddedChannel channel = new EmbeddedChannel();
-    new FrameWriter(new TransportCounters()).write(channel, type, message, payload);
+    FrameWriter.write(channel, type, message, payload);
     channel.flush();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     for (ByteBuf part = channel.readOutbound(); part != null; part = channel.readOutbound()) {
