@@ -102,7 +102,7 @@ class RelayTest {
         Scene.STALL.catches(
             "a stalled relay is awaited", CREDIT, "SECONDS.toNanos(2)", "SECONDS.toNanos(20)"),
         Scene.STALL.catches(
-            "a failed relay is tried again at once", RELAYS, "|| isPaused(set)", ""),
+            "a failed relay is tried again at once", RELAYS, "if (isPaused(set))", "if (false)"),
         Scene.CRAWL.catches(
             "any progress is enough", CREDIT, "Math.max(0, copyNs) * members * MARGIN", "FULL_NS"),
         Scene.SLOW_LINK.catches(

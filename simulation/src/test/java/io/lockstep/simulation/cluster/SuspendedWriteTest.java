@@ -19,7 +19,7 @@ class SuspendedWriteTest {
     Patch bug =
         Patch.of(
             "io.lockstep.replication.members.WriteBundler",
-            "&& !call.lease.suspended.getAsBoolean()",
+            "&& !call.suspended.getAsBoolean()",
             "");
     assertThat(bug.assertCaughtBy(SuspendedWriteTest::breakTheConnectionAfterGivingWay))
         .contains("writes under a suspended lease");

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * The life of a volume that release 0.1 has stored on small disks: it gains replica sets after the
- * upgrade, and each command that covers a whole volume covers them all (P22).
+ * migration, and each command that covers a whole volume covers them all (P22).
  */
 @Tag("soak")
 @Needs({ROOT, FUSE, LOOP_DEVICES})
@@ -44,7 +44,9 @@ class ManySetsIT extends ClusterCase {
   @Timeout(value = 20, unit = TimeUnit.MINUTES)
   void volumeOfAReleaseGrows() throws Exception {
     storeWithTheRelease();
-    start(4);
+    startMaster();
+    succeeds("cluster", "upgrade");
+    startDaemons(1, 3);
     HandoverMount kept = new HandoverMount(cluster, "kept", "handover");
     mount = kept.point();
     write();
@@ -54,7 +56,7 @@ class ManySetsIT extends ClusterCase {
     succeeds("metadata", "backup", backup.toString());
     int backedUp = files;
 
-    succeeds("cluster", "upgrade");
+    startDaemons(4, 4);
     growTo(4);
     assertThat(Files.getFileStore(mount).getTotalSpace()).isCloseTo(4 * oneDisk / 3, within(4096L));
     try (InputStream open = Files.newInputStream(mount.resolve("f" + (files - 1)))) {
@@ -88,7 +90,8 @@ class ManySetsIT extends ClusterCase {
     for (int number = 1; number <= 4; number++) {
       cluster.makeDisk(number, "320M", "");
     }
-    start(3);
+    startMaster();
+    startDaemons(1, 3);
     cluster.createVolume(VOLUME, 3);
     mount = cluster.mount("old", VOLUME);
     while (files < 4) {
@@ -101,13 +104,16 @@ class ManySetsIT extends ClusterCase {
     Files.createSymbolicLink(launcher, TestCluster.launcher());
   }
 
-  private static void start(int daemons) throws Exception {
+  private static void startMaster() throws Exception {
     cluster.startMaster();
     cluster.ready(TestCluster.MASTER);
-    for (int number = 1; number <= daemons; number++) {
+  }
+
+  private static void startDaemons(int first, int last) throws Exception {
+    for (int number = first; number <= last; number++) {
       cluster.startStorage(number);
     }
-    for (int number = 1; number <= daemons; number++) {
+    for (int number = first; number <= last; number++) {
       cluster.ready(TestCluster.storage(number));
     }
   }
@@ -138,7 +144,7 @@ class ManySetsIT extends ClusterCase {
         TestCluster.run(
             Map.of(), List.of("metadata", "restore", backup.toString(), "--data=" + master));
     assertThat(restored.exitCode()).as(restored.err()).isZero();
-    start(0);
+    startMaster();
     Await.until("all sets are found", () -> sets() >= 4);
     cluster.awaitInStep();
     mount = cluster.mount("restored", VOLUME);
