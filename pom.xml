@@ -13,6 +13,7 @@
 
   <modules>
     <module>core</module>
+    <module>linux</module>
     <module>wire</module>
     <module>lockd</module>
     <module>metadata</module>
@@ -129,6 +130,11 @@
       <dependency>
         <groupId>io.lockstep</groupId>
         <artifactId>lockstep-core</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.lockstep</groupId>
+        <artifactId>lockstep-linux</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

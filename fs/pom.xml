@@ -17,19 +17,15 @@
   <dependencies>
     <dependency>
       <groupId>io.lockstep</groupId>
+      <artifactId>lockstep-linux</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.lockstep</groupId>
       <artifactId>lockstep-wire</artifactId>
     </dependency>
     <dependency>
       <groupId>io.lockstep</groupId>
       <artifactId>lockstep-replication</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>com.github.serceman</groupId>
-      <artifactId>jnr-fuse</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>com.github.jnr</groupId>
-      <artifactId>jnr-ffi</artifactId>
     </dependency>
     <!-- Tests mount a volume whose master and lockd are in the same process. -->
     <dependency>

@@ -17,19 +17,15 @@
   <dependencies>
     <dependency>
       <groupId>io.lockstep</groupId>
+      <artifactId>lockstep-linux</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.lockstep</groupId>
       <artifactId>lockstep-wire</artifactId>
     </dependency>
     <dependency>
       <groupId>org.rocksdb</groupId>
       <artifactId>rocksdbjni</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>com.github.serceman</groupId>
-      <artifactId>jnr-fuse</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>com.github.jnr</groupId>
-      <artifactId>jnr-ffi</artifactId>
     </dependency>
     <dependency>
       <groupId>io.lockstep</groupId>

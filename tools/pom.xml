@@ -21,6 +21,10 @@
     </dependency>
     <dependency>
       <groupId>io.lockstep</groupId>
+      <artifactId>lockstep-linux</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.lockstep</groupId>
       <artifactId>lockstep-wire</artifactId>
     </dependency>
     <dependency>

@@ -339,7 +339,7 @@ is_built() {
 is_simulation_built() {
   [[ -d $top/simulation/target/classes/io && -e $top/simulation/target/built ]] || return 1
   local newer
-  newer=$(cd "$top" && find pom.xml {core,wire,metadata,lockd,replication,storage,fs,mirror,simulation}/{pom.xml,src/main} \
+  newer=$(cd "$top" && find pom.xml {core,linux,wire,metadata,lockd,replication,storage,fs,mirror,simulation}/{pom.xml,src/main} \
     -newer simulation/target/built -print -quit 2>/dev/null)
   [[ -z $newer ]]
 }

@@ -34,21 +34,23 @@ class ModulesTest {
   private static final String ROOT = "io.lockstep.";
 
   private static final Set<String> PRODUCT =
-      Set.of("mirror", "fs", "metadata", "lockd", "replication", "storage", "wire", "core");
+      Set.of(
+          "mirror", "fs", "metadata", "lockd", "replication", "storage", "wire", "linux", "core");
 
   /** What each module may use besides itself, the JDK and third-party libraries. */
   private static final Map<String, Set<String>> ARROWS =
-      Map.of(
-          "core", Set.of(),
-          "wire", Set.of("core"),
-          "metadata", Set.of("lockd", "wire", "core"),
-          "lockd", Set.of("wire", "core"),
-          "replication", Set.of("wire", "core"),
-          "storage", Set.of("wire", "core"),
-          "fs", Set.of("replication", "wire", "core"),
-          "mirror", Set.of("fs", "replication", "wire", "core"),
-          "simulation", PRODUCT,
-          "tools", PRODUCT);
+      Map.ofEntries(
+          Map.entry("core", Set.of()),
+          Map.entry("linux", Set.of()),
+          Map.entry("wire", Set.of("core")),
+          Map.entry("metadata", Set.of("lockd", "wire", "core")),
+          Map.entry("lockd", Set.of("wire", "core")),
+          Map.entry("replication", Set.of("wire", "core")),
+          Map.entry("storage", Set.of("wire", "linux", "core")),
+          Map.entry("fs", Set.of("replication", "wire", "linux", "core")),
+          Map.entry("mirror", Set.of("fs", "replication", "wire", "core")),
+          Map.entry("simulation", PRODUCT),
+          Map.entry("tools", PRODUCT));
 
   /**
    * Classes of one package that use each other in a circle, or stand between two circles. Each has
@@ -250,7 +252,7 @@ class ModulesTest {
   @MethodSource("modules")
   void moduleThatMayUseNothingIsCaught(String module) {
     String found = violations(arrows(ROOT, module, Set.of()), PRODUCTION);
-    assertThat(found.isEmpty()).as(module).isEqualTo(module.equals("core"));
+    assertThat(found.isEmpty()).as(module).isEqualTo(ARROWS.get(module).isEmpty());
   }
 
   private static String violations(ArchRule rule, JavaClasses checked) {

@@ -23,13 +23,14 @@ final class PatchLoader extends ClassLoader {
   /** For each module, those that do not use it. */
   private static final Map<String, Set<String>> UNAFFECTED =
       Map.of(
-          "wire", Set.of("core"),
-          "lockd", Set.of("core", "wire", "storage", "replication", "fs"),
-          "metadata", Set.of("core", "wire", "lockd", "storage", "replication", "fs"),
-          "storage", Set.of("core", "wire", "lockd", "metadata", "replication", "fs"),
-          "replication", Set.of("core", "wire", "lockd", "metadata", "storage"),
-          "fs", Set.of("core", "wire", "lockd", "metadata", "storage", "replication"),
-          "mirror", Set.of("core", "wire", "lockd", "metadata", "storage", "replication", "fs"));
+          "wire", Set.of("core", "linux"),
+          "lockd", Set.of("core", "linux", "wire", "storage", "replication", "fs"),
+          "metadata", Set.of("core", "linux", "wire", "lockd", "storage", "replication", "fs"),
+          "storage", Set.of("core", "linux", "wire", "lockd", "metadata", "replication", "fs"),
+          "replication", Set.of("core", "linux", "wire", "lockd", "metadata", "storage"),
+          "fs", Set.of("core", "linux", "wire", "lockd", "metadata", "storage", "replication"),
+          "mirror",
+              Set.of("core", "linux", "wire", "lockd", "metadata", "storage", "replication", "fs"));
 
   private final Map<String, byte[]> patched;
   private final String outermost;

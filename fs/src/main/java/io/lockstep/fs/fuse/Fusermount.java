@@ -3,6 +3,7 @@ package io.lockstep.fs.fuse;
 import static io.lockstep.fs.fuse.MountCalls.C;
 
 import io.lockstep.core.Shell;
+import io.lockstep.linux.NativeText;
 import java.io.ByteArrayOutputStream;
 import java.lang.ref.Reference;
 import java.nio.file.Path;

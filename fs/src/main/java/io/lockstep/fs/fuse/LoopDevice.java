@@ -5,6 +5,7 @@ import static io.lockstep.fs.fuse.MountCalls.O_CLOEXEC;
 import static io.lockstep.fs.fuse.MountCalls.O_RDWR;
 import static io.lockstep.fs.fuse.MountCalls.check;
 
+import io.lockstep.linux.NativeText;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

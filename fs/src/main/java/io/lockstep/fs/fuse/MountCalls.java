@@ -1,5 +1,6 @@
 package io.lockstep.fs.fuse;
 
+import io.lockstep.linux.NativeText;
 import java.io.IOException;
 import jnr.ffi.LibraryLoader;
 import jnr.ffi.Pointer;

@@ -1,5 +1,6 @@
 package io.lockstep.fs.fuse;
 
+import io.lockstep.linux.NativeText;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

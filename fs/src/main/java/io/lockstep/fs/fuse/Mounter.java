@@ -6,6 +6,7 @@ import static io.lockstep.fs.fuse.MountCalls.O_RDWR;
 import static io.lockstep.fs.fuse.MountCalls.check;
 
 import io.lockstep.core.DaemonThreads;
+import io.lockstep.linux.NativeText;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

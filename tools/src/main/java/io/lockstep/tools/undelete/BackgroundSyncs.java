@@ -1,5 +1,6 @@
 package io.lockstep.tools.undelete;
 
+import io.lockstep.linux.FailedCall;
 import java.io.IOException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;

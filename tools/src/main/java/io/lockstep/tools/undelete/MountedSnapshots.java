@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.lockstep.core.Shell;
 import io.lockstep.fs.fuse.MountTable;
 import io.lockstep.fs.snapshots.SnapshotTree;
+import io.lockstep.linux.FailedCall;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.PastTime;
 import java.io.IOException;

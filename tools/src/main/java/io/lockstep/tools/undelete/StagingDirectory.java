@@ -2,6 +2,8 @@ package io.lockstep.tools.undelete;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.lockstep.linux.FailedCall;
+import io.lockstep.linux.Statx;
 import io.lockstep.tools.UserError;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,5 +1,7 @@
 package io.lockstep.tools.undelete;
 
+import io.lockstep.linux.FailedCall;
+import io.lockstep.linux.Statx;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;

@@ -36,6 +36,7 @@ class AdvisedCommandsTest {
   private static final List<String> MODULES =
       List.of(
           "core",
+          "linux",
           "wire",
           "replication",
           "storage",

@@ -1,4 +1,4 @@
-package io.lockstep.fs.fuse;
+package io.lockstep.linux;
 
 import java.nio.charset.Charset;
 import java.util.List;
@@ -6,17 +6,18 @@ import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 
 /** Encodes text for C, in the charset in which this JVM writes names of files. Immutable. */
-final class NativeText {
-  static final Charset CHARSET = Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"));
+public final class NativeText {
+  public static final Charset CHARSET =
+      Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"));
 
   private NativeText() {}
 
-  static byte[] of(String text) {
+  public static byte[] of(String text) {
     return (text + '\0').getBytes(CHARSET);
   }
 
   /** An array of strings that ends with NULL, followed by the strings themselves. */
-  static Pointer array(List<String> texts) {
+  public static Pointer array(List<String> texts) {
     List<byte[]> encoded = texts.stream().map(NativeText::of).toList();
     int at = (texts.size() + 1) * Long.BYTES;
     int sizeBytes = at + encoded.stream().mapToInt(text -> text.length).sum();

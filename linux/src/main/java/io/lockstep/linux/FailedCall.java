@@ -1,25 +1,25 @@
-package io.lockstep.tools.undelete;
+package io.lockstep.linux;
 
 import java.io.IOException;
 import java.util.stream.IntStream;
 
 /** A system call has failed. Immutable. */
-final class FailedCall extends IOException {
+public final class FailedCall extends IOException {
   private static final long serialVersionUID = 1;
 
-  interface Attempt {
+  public interface Attempt {
     void run() throws FailedCall;
   }
 
   private final int errno;
 
-  FailedCall(int errno, String message) {
+  public FailedCall(int errno, String message) {
     super(message);
     this.errno = errno;
   }
 
   /** Returns false if the attempt fails for one of these reasons. */
-  static boolean succeeds(Attempt attempt, int... expected) throws FailedCall {
+  public static boolean succeeds(Attempt attempt, int... expected) throws FailedCall {
     try {
       attempt.run();
       return true;
@@ -29,12 +29,12 @@ final class FailedCall extends IOException {
     }
   }
 
-  int errno() {
+  public int errno() {
     return errno;
   }
 
   /** Throws this failure again unless it has one of these reasons. */
-  void expect(int... expected) throws FailedCall {
+  public void expect(int... expected) throws FailedCall {
     if (IntStream.of(expected).noneMatch(each -> each == errno)) {
       throw this;
     }
