@@ -17,6 +17,10 @@
   <dependencies>
     <dependency>
       <groupId>io.lockstep</groupId>
+      <artifactId>lockstep-linux</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.lockstep</groupId>
       <artifactId>lockstep-tools</artifactId>
       <version>${project.version}</version>
     </dependency>

@@ -323,7 +323,8 @@ unpack_native() {
     "${java%java}jar" xf "$1"/lib/rocksdbjni-*.jar "$rocksdb"
     "${java%java}jar" xf "$1"/lib/netty-transport-native-epoll-*-linux-$netty.jar META-INF/native
     "${java%java}jar" xf "$1"/lib/netty-tcnative-boringssl-static-*-linux-$netty.jar META-INF/native
-    mv META-INF/native/*.so . && rm -r META-INF
+    "${java%java}jar" xf "$1"/lib/jffi-*-native.jar "jni/${2:-$(uname -m)}-Linux"
+    mv META-INF/native/*.so jni/*/*.so . && rm -r META-INF jni
   ) || say "could not unpack the native libraries; each process will do it itself"
 }
 

@@ -191,6 +191,7 @@ class ArchitectureTest {
                 "are no FUSE or foreign-memory types",
                 used ->
                     !used.getPackageName().startsWith("ru.serce.")
+                        && !used.getPackageName().equals("io.lockstep.linux")
                         && !used.getPackageName().startsWith("jnr.")))
         .check(PRODUCTION);
   }

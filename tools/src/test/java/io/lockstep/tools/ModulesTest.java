@@ -19,6 +19,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import jnr.ffi.LibraryLoader;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
@@ -118,6 +119,16 @@ class ModulesTest {
   @MethodSource("modules")
   void arrowsPointDownOnly(String module) {
     arrows(ROOT, module, ARROWS.get(module)).check(PRODUCTION);
+  }
+
+  @Test
+  void onlyOneClassBindsTheCLibrary() {
+    assertThat(PRODUCTION.stream())
+        .filteredOn(user ->
+            user.getDirectDependenciesFromSelf().stream()
+                .anyMatch(use -> use.getTargetClass().isEquivalentTo(LibraryLoader.class)))
+        .map(JavaClass::getName)
+        .containsExactly(ROOT + "linux.LibC");
   }
 
   @Test

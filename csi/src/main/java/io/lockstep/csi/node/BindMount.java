@@ -1,9 +1,16 @@
 package io.lockstep.csi.node;
 
+import static io.lockstep.linux.Constants.AT_EMPTY_PATH;
+import static io.lockstep.linux.Constants.AT_FDCWD;
+import static io.lockstep.linux.Constants.O_CLOEXEC;
+import static io.lockstep.linux.Constants.SYS_MOUNT_SETATTR;
+import static io.lockstep.linux.Constants.SYS_MOVE_MOUNT;
+import static io.lockstep.linux.Constants.SYS_OPEN_TREE;
+import static io.lockstep.linux.FailedCall.check;
+import static io.lockstep.linux.FileCalls.FILES;
+
 import java.io.IOException;
 import java.nio.file.Path;
-import jnr.constants.platform.Errno;
-import jnr.ffi.LibraryLoader;
 
 /**
  * Makes a bind mount that is read-only from its first moment. mount(8) would set that flag in a
@@ -11,67 +18,30 @@ import jnr.ffi.LibraryLoader;
  * namespace. Needs Linux 5.12. Immutable.
  */
 final class BindMount {
-  // The same on x86-64 and aarch64.
-  private static final long OPEN_TREE = 428;
-  private static final long MOVE_MOUNT = 429;
-  private static final long MOUNT_SETATTR = 442;
-
-  private static final long AT_FDCWD = -100;
-  private static final long AT_EMPTY_PATH = 0x1000;
   private static final long OPEN_TREE_CLONE = 1;
-  private static final long OPEN_TREE_CLOEXEC = 0x80000;
   private static final long MOVE_MOUNT_F_EMPTY_PATH = 4;
   private static final long MOUNT_ATTR_RDONLY = 1;
-
-  /** glibc has functions for these calls only from 2.36 on. */
-  public interface Kernel {
-    long syscall(long openTree, long directory, String path, long flags);
-
-    long syscall(
-        long mountSetattr, long tree, String path, long flags, long[] attributes, long size);
-
-    long syscall(long moveMount, long tree, String path, long directory, String target, long flags);
-
-    int close(int descriptor);
-  }
-
-  private static final Kernel KERNEL = LibraryLoader.create(Kernel.class).load("libc.so.6");
 
   private BindMount() {}
 
   static void attach(Path source, Path target, boolean readOnly) throws IOException {
-    long tree =
-        checked(
-            source,
-            KERNEL.syscall(
-                OPEN_TREE, AT_FDCWD, source.toString(), OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC));
+    String subject = source + " cannot be bound";
+    long flags = OPEN_TREE_CLONE | O_CLOEXEC;
+    int tree = check(FILES.syscall(SYS_OPEN_TREE, AT_FDCWD, source.toString(), flags), subject);
     try {
       if (readOnly) {
         long[] attributes = {MOUNT_ATTR_RDONLY, 0, 0, 0};
-        checked(
-            source,
-            KERNEL.syscall(
-                MOUNT_SETATTR,
-                tree,
-                "",
-                AT_EMPTY_PATH,
-                attributes,
-                (long) attributes.length * Long.BYTES));
+        long sizeBytes = (long) attributes.length * Long.BYTES;
+        check(
+            FILES.syscall(SYS_MOUNT_SETATTR, tree, "", AT_EMPTY_PATH, attributes, sizeBytes),
+            subject);
       }
-      checked(
-          target,
-          KERNEL.syscall(
-              MOVE_MOUNT, tree, "", AT_FDCWD, target.toString(), MOVE_MOUNT_F_EMPTY_PATH));
+      check(
+          FILES.syscall(
+              SYS_MOVE_MOUNT, tree, "", AT_FDCWD, target.toString(), MOVE_MOUNT_F_EMPTY_PATH),
+          target + " cannot be bound");
     } finally {
-      KERNEL.close((int) tree);
+      FILES.close(tree);
     }
-  }
-
-  private static long checked(Path path, long result) throws IOException {
-    if (result < 0) {
-      int errno = jnr.ffi.Runtime.getRuntime(KERNEL).getLastError();
-      throw new IOException(path + " cannot be bound: " + Errno.valueOf(errno).description());
-    }
-    return result;
   }
 }

@@ -1,11 +1,15 @@
 package io.lockstep.fs.fuse;
 
+import static io.lockstep.linux.Constants.O_CLOEXEC;
+import static io.lockstep.linux.Constants.O_WRONLY;
+import static io.lockstep.linux.FileCalls.FILES;
+import static io.lockstep.linux.MountCalls.MOUNTS;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
-import jnr.constants.platform.OpenFlags;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -16,9 +20,7 @@ import org.slf4j.LoggerFactory;
  */
 final class AbortHandle implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(AbortHandle.class);
-  private static final LibC C = LibC.load();
   private static final String NAME = "lockstep-abort-1:";
-  private static final int O_CLOEXEC = 0x80000;
   private static final int MFD_CLOEXEC = 1;
 
   /** How {@code /proc} shows a label. */
@@ -33,8 +35,8 @@ final class AbortHandle implements AutoCloseable {
    */
   AbortHandle(long connection, Path mountPoint, BooleanSupplier ours) {
     String file = FuseControl.abortFile(connection).toString();
-    abort = C.open(file, OpenFlags.O_WRONLY.intValue() | O_CLOEXEC);
-    label = abort >= 0 && ours.getAsBoolean() ? C.memfd_create(NAME + abort, MFD_CLOEXEC) : -1;
+    abort = FILES.open(file, O_WRONLY | O_CLOEXEC);
+    label = abort >= 0 && ours.getAsBoolean() ? MOUNTS.memfd_create(NAME + abort, MFD_CLOEXEC) : -1;
     if (label >= 0) {
       try {
         Files.writeString(Path.of("/proc/self/fd/" + label), mountPoint.toString());
@@ -47,7 +49,7 @@ final class AbortHandle implements AutoCloseable {
   /** Closes the label first, so that it never names another file. To be called once. */
   @Override
   public void close() {
-    C.close(label);
-    C.close(abort);
+    FILES.close(label);
+    FILES.close(abort);
   }
 }

@@ -1,5 +1,10 @@
 package io.lockstep.fs.fuse;
 
+import static io.lockstep.linux.Constants.O_CLOEXEC;
+import static io.lockstep.linux.Constants.O_NOFOLLOW;
+import static io.lockstep.linux.Constants.O_PATH;
+import static io.lockstep.linux.FileCalls.FILES;
+
 import io.lockstep.fs.kernel.ProgramDescriptor;
 import java.io.File;
 import java.io.IOException;
@@ -13,7 +18,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import jnr.constants.platform.OpenFlags;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,13 +26,11 @@ import org.jspecify.annotations.Nullable;
  * since other filesystems and /proc can make it wait.
  */
 final class BindRoots {
-  private static final int O_PATH = 010000000;
   private static final int ROOT_INDEX = 3;
 
   /** The kernel reuses the id of a mount, so its root is part of its identity. */
   private record Bind(int id, String root) {}
 
-  private final LibC libC = LibC.load();
   private final int device;
 
   /** Each is opened only once, because an umount at that moment would fail as busy. */
@@ -88,13 +90,13 @@ final class BindRoots {
 
   /** Null if the mount is gone, or hidden by another one. */
   private @Nullable Long inodeOf(Path process, MountTable.Row row) {
-    int flags = O_PATH | OpenFlags.O_NOFOLLOW.intValue() | OpenFlags.O_CLOEXEC.intValue();
-    int descriptor = libC.open(process + "/root" + row.directory(), flags);
+    int flags = O_PATH | O_NOFOLLOW | O_CLOEXEC;
+    int descriptor = FILES.open(process + "/root" + row.directory(), flags);
     if (descriptor < 0) {
       return null;
     }
     Optional<ProgramDescriptor> opened = ProgramDescriptor.own(descriptor);
-    libC.close(descriptor);
+    FILES.close(descriptor);
     return opened.filter(it -> it.mount() == row.id()).map(ProgramDescriptor::inode).orElse(null);
   }
 }

@@ -1,7 +1,10 @@
 package io.lockstep.fs.fuse;
 
-import static io.lockstep.fs.fuse.MountCalls.C;
-import static io.lockstep.fs.fuse.MountCalls.check;
+import static io.lockstep.linux.Constants.SYS_FSCONFIG;
+import static io.lockstep.linux.Constants.SYS_FSMOUNT;
+import static io.lockstep.linux.Constants.SYS_FSOPEN;
+import static io.lockstep.linux.FailedCall.check;
+import static io.lockstep.linux.FileCalls.FILES;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -12,26 +15,22 @@ import java.util.Map;
  * descriptor and its files are closed. Only root can make one. Immutable.
  */
 record DetachedMount(int descriptor) implements AutoCloseable {
-  // System calls of Linux 5.2 that older C libraries have no function for.
-  private static final int FSOPEN = 430;
-  private static final int FSCONFIG = 431;
-  private static final int FSMOUNT = 432;
-
   private static final int CLOSE_ON_EXEC = 1;
   private static final int SET_STRING = 1;
   private static final int CREATE = 6;
 
   static DetachedMount of(String type, Map<String, String> options) throws IOException {
-    int context = check(C.syscall(FSOPEN, type, CLOSE_ON_EXEC), type);
+    int context = check(FILES.syscall(SYS_FSOPEN, type, CLOSE_ON_EXEC), type);
     try {
       for (Map.Entry<String, String> option : options.entrySet()) {
         check(
-            C.syscall(FSCONFIG, context, SET_STRING, option.getKey(), option.getValue(), 0), type);
+            FILES.syscall(SYS_FSCONFIG, context, SET_STRING, option.getKey(), option.getValue(), 0),
+            type);
       }
-      check(C.syscall(FSCONFIG, context, CREATE, 0L, 0L, 0L), type);
-      return new DetachedMount(check(C.syscall(FSMOUNT, context, CLOSE_ON_EXEC, 0), type));
+      check(FILES.syscall(SYS_FSCONFIG, context, CREATE, 0L, 0L, 0L), type);
+      return new DetachedMount(check(FILES.syscall(SYS_FSMOUNT, context, CLOSE_ON_EXEC, 0), type));
     } finally {
-      C.close(context);
+      FILES.close(context);
     }
   }
 
@@ -42,6 +41,6 @@ record DetachedMount(int descriptor) implements AutoCloseable {
 
   @Override
   public void close() {
-    C.close(descriptor);
+    FILES.close(descriptor);
   }
 }

@@ -1,5 +1,8 @@
 package io.lockstep.fs.fuse;
 
+import static io.lockstep.linux.Constants.POLLERR;
+import static io.lockstep.linux.MountCalls.MOUNTS;
+
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.FileStore;
@@ -34,20 +37,13 @@ public final class FuseControl {
     }
   }
 
-  /** Loaded at its first use. */
-  private static final class Polling {
-    static final int POLLERR = 8;
-    static final LibC C = LibC.load();
-  }
-
   private FuseControl() {}
 
   /** Whether this descriptor of /dev/fuse still has its connection. Takes no request from it. */
   public static boolean isConnected(int device) {
     // struct pollfd: descriptor 4 | events 2 | returned events 2
     int[] watched = {device, 0};
-    return Polling.C.poll(watched, 1, 0) <= 0
-        || ((watched[1] >> Short.SIZE) & Polling.POLLERR) == 0;
+    return MOUNTS.poll(watched, 1, 0) <= 0 || ((watched[1] >> Short.SIZE) & POLLERR) == 0;
   }
 
   /**

@@ -1,8 +1,10 @@
 package io.lockstep.fs.fuse;
 
-import static io.lockstep.fs.fuse.MountCalls.C;
+import static io.lockstep.linux.FileCalls.FILES;
+import static io.lockstep.linux.MountCalls.MOUNTS;
 
 import io.lockstep.core.Range;
+import io.lockstep.linux.Errno;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.slf4j.Logger;
@@ -34,18 +36,18 @@ public record FuseDevice(int descriptor) {
   /** Returns the size of the next request, 0 at the end of the mount, or a negative errno. */
   public int receive(long address, int roomBytes) {
     while (true) {
-      long size = C.read(descriptor, address, roomBytes);
+      long size = MOUNTS.read(descriptor, address, roomBytes);
       if (size >= 0) {
         return (int) size;
       }
-      int errno = MountCalls.errno();
+      int errno = Errno.last();
       if (errno == ErrorCodes.ENODEV()) {
         return 0;
       }
       // ENOENT: the request was interrupted while it was read.
       if (errno != ErrorCodes.ENOENT()) {
         if (errno != ErrorCodes.EINTR() && errno != ErrorCodes.EAGAIN()) {
-          LOG.warn("/dev/fuse cannot be read: {}", C.strerror(errno));
+          LOG.warn("/dev/fuse cannot be read: {}", Errno.text(errno));
         }
         return -errno;
       }
@@ -54,13 +56,13 @@ public record FuseDevice(int descriptor) {
 
   /** Sends these {@code struct iovec} as one answer. Returns 0, or a negative errno. */
   int send(long vectors, int count) {
-    if (C.writev(descriptor, vectors, count) >= 0) {
+    if (MOUNTS.writev(descriptor, vectors, count) >= 0) {
       return 0;
     }
-    int errno = MountCalls.errno();
+    int errno = Errno.last();
     // With these two, the request or the mount is over.
     if (errno != ErrorCodes.ENOENT() && errno != ErrorCodes.ENODEV()) {
-      LOG.warn("the kernel refuses an answer: {}", C.strerror(errno));
+      LOG.warn("the kernel refuses an answer: {}", Errno.text(errno));
     }
     return -errno;
   }
@@ -99,10 +101,10 @@ public record FuseDevice(int descriptor) {
   private int write(ByteBuffer message) {
     byte[] bytes = new byte[message.capacity()];
     message.get(0, bytes);
-    return C.write(descriptor, bytes, bytes.length) < 0 ? -MountCalls.errno() : 0;
+    return MOUNTS.write(descriptor, bytes, bytes.length) < 0 ? -Errno.last() : 0;
   }
 
   void close() {
-    C.close(descriptor);
+    FILES.close(descriptor);
   }
 }

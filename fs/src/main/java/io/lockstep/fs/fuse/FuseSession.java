@@ -1,5 +1,9 @@
 package io.lockstep.fs.fuse;
 
+import static io.lockstep.linux.Constants.POLLIN;
+import static io.lockstep.linux.MountCalls.MOUNTS;
+import static io.lockstep.linux.ProcessCalls.PROCESSES;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Check;
 import io.lockstep.core.DaemonThreads;
@@ -11,6 +15,7 @@ import io.lockstep.fs.kernel.HeldNodes;
 import io.lockstep.fs.kernel.KernelCaches;
 import io.lockstep.fs.kernel.ThreadExitState;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.linux.Errno;
 import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.replication.pages.WaitingRequests;
 import java.io.IOException;
@@ -21,7 +26,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
-import jnr.ffi.LastError;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 import org.slf4j.Logger;
@@ -50,13 +54,10 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   private static final long UNMOUNT_NS = TimeUnit.SECONDS.toNanos(5);
 
-  private static final int POLLIN = 1;
-
   private final Vfs vfs;
   private final MountOptions options;
   private final Journal journal;
   private final Life life;
-  private final LibC libC = LibC.load();
   private final KernelCache kernelCache = new KernelCache(new Invalidation());
   private final KernelCaches caches;
   private final WaitingPrograms programs;
@@ -274,16 +275,15 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
   private boolean isKnown(long node) {
     FuseRequest memory = FuseThread.current().memory();
     StoreNotice.putEmpty(memory.notice(), node);
-    long written = libC.write(device(), memory.noticeAddress(), StoreNotice.BYTES);
-    return written >= 0
-        || LastError.getLastError(Runtime.getSystemRuntime()) == ErrorCodes.EINVAL();
+    long written = MOUNTS.write(device(), memory.noticeAddress(), StoreNotice.BYTES);
+    return written >= 0 || Errno.last() == ErrorCodes.EINVAL();
   }
 
   /** Whether the device has a request that no thread has taken. */
   private boolean hasRequests() {
     // struct pollfd: descriptor 4 | events 2 | returned events 2
     int[] watched = {device(), POLLIN};
-    return libC.poll(watched, 1, 0) < 0 || ((watched[1] >> Short.SIZE) & POLLIN) != 0;
+    return MOUNTS.poll(watched, 1, 0) < 0 || ((watched[1] >> Short.SIZE) & POLLIN) != 0;
   }
 
   @Override
@@ -293,8 +293,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
 
   /** Signal 0 is not sent. */
   private boolean exists(int thread) {
-    return libC.kill(thread, 0) == 0
-        || LastError.getLastError(Runtime.getSystemRuntime()) != ErrorCodes.ESRCH();
+    return PROCESSES.kill(thread, 0) == 0 || Errno.last() != ErrorCodes.ESRCH();
   }
 
   /** Runs a call that uses the device. Skips it if the session is closed. */
@@ -327,7 +326,7 @@ final class FuseSession implements FuseThread.Source, AutoCloseable {
       int bytes = StoreNotice.BYTES + 2 * StoreNotice.VECTOR_BYTES;
       Pointer memory = Runtime.getSystemRuntime().getMemoryManager().allocateDirect(bytes, true);
       StoreNotice.put(memory, node, atLeast - 1);
-      ifLive(() -> libC.writev(device(), memory.address() + StoreNotice.BYTES, 2));
+      ifLive(() -> MOUNTS.writev(device(), memory.address() + StoreNotice.BYTES, 2));
     }
 
     @Override

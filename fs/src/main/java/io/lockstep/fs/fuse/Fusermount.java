@@ -1,8 +1,12 @@
 package io.lockstep.fs.fuse;
 
-import static io.lockstep.fs.fuse.MountCalls.C;
+import static io.lockstep.linux.Constants.POLLIN;
+import static io.lockstep.linux.FileCalls.FILES;
+import static io.lockstep.linux.MountCalls.MOUNTS;
+import static io.lockstep.linux.ProcessCalls.PROCESSES;
 
 import io.lockstep.core.Shell;
+import io.lockstep.linux.Errno;
 import io.lockstep.linux.NativeText;
 import java.io.ByteArrayOutputStream;
 import java.lang.ref.Reference;
@@ -11,6 +15,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import jnr.constants.platform.linux.AddressFamily;
+import jnr.constants.platform.linux.Sock;
+import jnr.constants.platform.linux.WaitFlags;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 
@@ -33,12 +40,11 @@ final class Fusermount {
   private static final int STANDARD_ERROR = 2;
   private static final int CHILD_SOCKET = 3;
 
-  private static final int AF_UNIX = 1;
-  private static final int SOCK_STREAM = 1;
+  private static final int AF_UNIX = AddressFamily.AF_UNIX.intValue();
+  private static final int SOCK_STREAM = Sock.SOCK_STREAM.intValue();
   private static final int SOCK_CLOEXEC = 0x80000;
   private static final int MSG_CMSG_CLOEXEC = 0x40000000;
-  private static final int POLLIN = 1;
-  private static final int WNOHANG = 1;
+  private static final int WNOHANG = WaitFlags.WNOHANG.intValue();
 
   /** More than a {@code posix_spawn_file_actions_t} needs. */
   private static final int ACTIONS_BYTES = 256;
@@ -62,8 +68,8 @@ final class Fusermount {
 
   private FuseDevice run(Path mountPoint, String options) throws MountFailed {
     int[] ends = new int[2];
-    if (C.socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
-      throw notStarted(MountCalls.errno());
+    if (MOUNTS.socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+      throw notStarted(Errno.last());
     }
     boolean ended;
     try {
@@ -72,9 +78,9 @@ final class Fusermount {
       if (!ended) {
         ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly);
       }
-      C.waitpid(pid, 0, ended ? 0 : WNOHANG);
+      PROCESSES.waitpid(pid, 0, ended ? 0 : WNOHANG);
     } finally {
-      C.close(ends[0]);
+      FILES.close(ends[0]);
     }
     if (device >= 0) {
       return new FuseDevice(device);
@@ -97,26 +103,26 @@ final class Fusermount {
         variables.entrySet().stream().map(each -> each.getKey() + "=" + each.getValue()).toList();
     Pointer[] arrays = {NativeText.array(words), NativeText.array(environment)};
     Pointer actions = memory(ACTIONS_BYTES);
-    C.posix_spawn_file_actions_init(actions);
-    C.posix_spawn_file_actions_adddup2(actions, socket, STANDARD_ERROR);
-    C.posix_spawn_file_actions_adddup2(actions, STANDARD_ERROR, CHILD_SOCKET);
+    PROCESSES.posix_spawn_file_actions_init(actions);
+    PROCESSES.posix_spawn_file_actions_adddup2(actions, socket, STANDARD_ERROR);
+    PROCESSES.posix_spawn_file_actions_adddup2(actions, STANDARD_ERROR, CHILD_SOCKET);
     int[] pid = {0};
     try {
-      int errno = C.posix_spawn(pid, program, actions, 0, arrays[0], arrays[1]);
+      int errno = PROCESSES.posix_spawn(pid, program, actions, 0, arrays[0], arrays[1]);
       if (errno != 0) {
         throw notStarted(errno);
       }
       return pid[0];
     } finally {
-      C.posix_spawn_file_actions_destroy(actions);
-      C.close(socket);
+      PROCESSES.posix_spawn_file_actions_destroy(actions);
+      FILES.close(socket);
       Reference.reachabilityFence(arrays);
       Reference.reachabilityFence(actions);
     }
   }
 
   private MountFailed notStarted(int errno) {
-    return new MountFailed(program + " cannot be run: " + C.strerror(errno));
+    return new MountFailed(program + " cannot be run: " + Errno.text(errno));
   }
 
   /** Takes text and descriptor until the program ends. False if it does not end in time. */
@@ -129,9 +135,10 @@ final class Fusermount {
     message.putLong(VECTOR + Long.BYTES, TEXT_BYTES);
     long deadlineNs = System.nanoTime() + TIMEOUT_NS;
     for (long leftNs = TIMEOUT_NS; leftNs > 0; leftNs = deadlineNs - System.nanoTime()) {
-      if (C.poll(new int[] {socket, POLLIN}, 1, (int) TimeUnit.NANOSECONDS.toMillis(leftNs)) > 0) {
+      if (MOUNTS.poll(new int[] {socket, POLLIN}, 1, (int) TimeUnit.NANOSECONDS.toMillis(leftNs))
+          > 0) {
         message.putLong(CONTROL_SIZE, TEXT - CONTROL);
-        long size = C.recvmsg(socket, message, MSG_CMSG_CLOEXEC);
+        long size = MOUNTS.recvmsg(socket, message, MSG_CMSG_CLOEXEC);
         if (size <= 0) {
           return size == 0;
         } else if (message.getLong(CONTROL_SIZE) != 0) {

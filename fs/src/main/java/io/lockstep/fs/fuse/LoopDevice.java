@@ -1,10 +1,13 @@
 package io.lockstep.fs.fuse;
 
-import static io.lockstep.fs.fuse.MountCalls.C;
-import static io.lockstep.fs.fuse.MountCalls.O_CLOEXEC;
-import static io.lockstep.fs.fuse.MountCalls.O_RDWR;
-import static io.lockstep.fs.fuse.MountCalls.check;
+import static io.lockstep.linux.Constants.O_CLOEXEC;
+import static io.lockstep.linux.Constants.O_RDWR;
+import static io.lockstep.linux.Constants.SYS_MKNODAT;
+import static io.lockstep.linux.FailedCall.check;
+import static io.lockstep.linux.FileCalls.FILES;
+import static io.lockstep.linux.MountCalls.MOUNTS;
 
+import io.lockstep.linux.Errno;
 import io.lockstep.linux.NativeText;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -33,7 +36,6 @@ record LoopDevice(int descriptor) {
   /** Other programs may take a free device first. */
   private static final int TRIES_MAX = 100;
 
-  private static final int MKNODAT = "aarch64".equals(System.getProperty("os.arch")) ? 33 : 259;
   private static final int BLOCK_NODE = 060600;
 
   // The flags of sync_file_range(2).
@@ -46,7 +48,7 @@ record LoopDevice(int descriptor) {
   /** Opens the control device. Its descriptor becomes that of the device in {@link #attach}. */
   static LoopDevice unattached() throws IOException {
     String control = "/dev/loop-control";
-    return new LoopDevice(check(C.open(control, O_RDWR | O_CLOEXEC), control));
+    return new LoopDevice(check(FILES.open(control, O_RDWR | O_CLOEXEC), control));
   }
 
   /**
@@ -59,18 +61,19 @@ record LoopDevice(int descriptor) {
     ByteBuffer config = ByteBuffer.allocate(CONFIG_BYTES).order(ByteOrder.nativeOrder());
     config.putInt(0, file).putInt(CONFIG_FLAGS_OFFSET, AUTOCLEAR);
     for (int tries = 0; tries < TRIES_MAX; tries++) {
-      int index = check(C.ioctl(descriptor, LOOP_CTL_GET_FREE, null), "a free loop device");
+      int index = check(FILES.ioctl(descriptor, LOOP_CTL_GET_FREE, null), "a free loop device");
       String name = makeNode(nodes, wanted, index);
-      int device = check(C.openat(nodes.descriptor(), NativeText.of(name), O_RDWR), "loop" + index);
+      int device =
+          check(FILES.openat(nodes.descriptor(), NativeText.of(name), O_RDWR, 0), "loop" + index);
       try {
-        int result = C.ioctl(device, LOOP_CONFIGURE, config.array());
-        if (result == 0 || MountCalls.errno() != ErrorCodes.EBUSY()) {
+        int result = FILES.ioctl(device, LOOP_CONFIGURE, config.array());
+        if (result == 0 || Errno.last() != ErrorCodes.EBUSY()) {
           check(result, "loop" + index);
-          check(C.dup3(device, descriptor, O_CLOEXEC), "loop" + index);
+          check(MOUNTS.dup3(device, descriptor, O_CLOEXEC), "loop" + index);
           return name;
         }
       } finally {
-        C.close(device);
+        FILES.close(device);
       }
       Files.delete(nodes.root().resolve(name));
     }
@@ -97,22 +100,25 @@ record LoopDevice(int descriptor) {
 
   private static String makeNodeAt(DetachedMount nodes, String name, long device)
       throws IOException {
-    check(C.syscall(MKNODAT, nodes.descriptor(), NativeText.of(name), BLOCK_NODE, device), name);
+    check(
+        FILES.syscall(SYS_MKNODAT, nodes.descriptor(), NativeText.of(name), BLOCK_NODE, device),
+        name);
     return name;
   }
 
   /** Makes a block dirty in the kernel's cache. Sends no request to the file. */
   void dirty(long offset) throws IOException {
-    check(C.pwrite(descriptor, new byte[BLOCK_BYTES], BLOCK_BYTES, offset), "a block");
+    check(
+        FILES.pwrite(descriptor, ByteBuffer.allocate(BLOCK_BYTES), BLOCK_BYTES, offset), "a block");
   }
 
   /** Has the kernel write the dirty blocks. Does not wait. */
   void startWriteBack() {
-    C.sync_file_range(descriptor, 0, TO_THE_END, WRITE);
+    MOUNTS.sync_file_range(descriptor, 0, TO_THE_END, WRITE);
   }
 
   /** Takes the error of an earlier write, which the kernel keeps for the next syncfs(2). */
   void takeError() {
-    C.sync_file_range(descriptor, BEHIND_THE_END, BLOCK_BYTES, WAIT_BEFORE);
+    MOUNTS.sync_file_range(descriptor, BEHIND_THE_END, BLOCK_BYTES, WAIT_BEFORE);
   }
 }

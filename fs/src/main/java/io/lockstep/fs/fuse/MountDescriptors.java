@@ -1,5 +1,8 @@
 package io.lockstep.fs.fuse;
 
+import static io.lockstep.linux.Constants.SYS_KCMP;
+import static io.lockstep.linux.FileCalls.FILES;
+
 import io.lockstep.fs.kernel.ProcessTree;
 import io.lockstep.fs.kernel.ProgramDescriptor;
 import java.io.IOException;
@@ -11,11 +14,7 @@ import java.util.stream.Stream;
 
 /** Finds the descriptors that programs have of a file on this mount. Safe for threads. */
 final class MountDescriptors {
-  /** The numbers for kcmp(2). */
-  private static final class Kcmp {
-    static final long NUMBER = "aarch64".equals(System.getProperty("os.arch")) ? 272 : 312;
-    static final long FILE = 0;
-  }
+  private static final long KCMP_FILE = 0;
 
   private final Path mountPoint;
 
@@ -73,11 +72,11 @@ final class MountDescriptors {
     int order =
         ProcessTree.isInExec(one.thread()) || ProcessTree.isInExec(earlier.thread())
             ? -1
-            : MountCalls.C.syscall(
-                Kcmp.NUMBER,
+            : FILES.syscall(
+                SYS_KCMP,
                 (long) one.thread(),
                 (long) earlier.thread(),
-                Kcmp.FILE,
+                KCMP_FILE,
                 (long) one.number(),
                 (long) earlier.number());
     return order >= 0

@@ -1,11 +1,17 @@
 package io.lockstep.fs.fuse;
 
-import static io.lockstep.fs.fuse.MountCalls.C;
-import static io.lockstep.fs.fuse.MountCalls.O_CLOEXEC;
-import static io.lockstep.fs.fuse.MountCalls.O_RDWR;
-import static io.lockstep.fs.fuse.MountCalls.check;
+import static io.lockstep.linux.Constants.AT_FDCWD;
+import static io.lockstep.linux.Constants.O_CLOEXEC;
+import static io.lockstep.linux.Constants.O_RDWR;
+import static io.lockstep.linux.Constants.SYS_FSCONFIG;
+import static io.lockstep.linux.Constants.SYS_FSPICK;
+import static io.lockstep.linux.FailedCall.check;
+import static io.lockstep.linux.FileCalls.FILES;
+import static io.lockstep.linux.MountCalls.MOUNTS;
+import static io.lockstep.linux.ProcessCalls.PROCESSES;
 
 import io.lockstep.core.DaemonThreads;
+import io.lockstep.linux.Errno;
 import io.lockstep.linux.NativeText;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -25,11 +31,8 @@ import ru.serce.jnrfuse.ErrorCodes;
 final class Mounter {
   private static final Logger LOG = LoggerFactory.getLogger(Mounter.class);
   private static final int CLONE_FS = 0x200;
-  private static final int FSPICK = 433;
-  private static final int FSCONFIG = 431;
   private static final int RECONFIGURE = 7;
   private static final int CLOSE_ON_EXEC = 1;
-  private static final int AT_FDCWD = -100;
 
   /**
    * A new mount. Immutable.
@@ -57,7 +60,7 @@ final class Mounter {
               (nodes, path) -> callIn(nodes, () -> mountOnDevice(options, device, path)));
       return new Mounted(new FuseDevice(device), Optional.of(sync));
     } catch (IOException e) {
-      C.close(device);
+      FILES.close(device);
       Mounted plain = new Mounted(mountPlain(options), Optional.empty());
       LOG.warn("sync(2) does not reach this mount, which has no loop device: {}", e.getMessage());
       return plain;
@@ -65,12 +68,12 @@ final class Mounter {
   }
 
   private static int openDevice() throws MountFailed {
-    int device = C.open("/dev/fuse", O_RDWR | O_CLOEXEC);
+    int device = FILES.open("/dev/fuse", O_RDWR | O_CLOEXEC);
     if (device < 0) {
-      int errno = MountCalls.errno();
+      int errno = Errno.last();
       throw new MountFailed(
           "/dev/fuse cannot be opened: "
-              + C.strerror(errno)
+              + Errno.text(errno)
               + "; load the kernel module with 'modprobe fuse', or give a container that device");
     }
     return device;
@@ -85,8 +88,9 @@ final class Mounter {
       MountOptions options, int device, String source, String type, String moreText) {
     KernelOptions kernel = new KernelOptions(options);
     byte[] target = NativeText.of(options.mountPoint().toAbsolutePath().toString());
-    byte[] text = NativeText.of(kernel.text(device, C.getuid(), C.getgid()) + moreText);
-    return C.mount(NativeText.of(source), target, type, kernel.flags(), text);
+    byte[] text =
+        NativeText.of(kernel.text(device, PROCESSES.getuid(), PROCESSES.getgid()) + moreText);
+    return MOUNTS.mount(NativeText.of(source), target, type, kernel.flags(), text);
   }
 
   private static FuseDevice mountPlain(MountOptions options) throws MountFailed {
@@ -94,14 +98,14 @@ final class Mounter {
     if (callMount(options, device, options.source(), MountTable.LOCKSTEP, "") == 0) {
       return new FuseDevice(device);
     }
-    int errno = MountCalls.errno();
-    C.close(device);
+    int errno = Errno.last();
+    FILES.close(device);
     if (errno == ErrorCodes.EPERM() && !FuseSystem.isRoot()) {
       return Fusermount.mount(options.mountPoint(), new KernelOptions(options).forFusermount());
     }
     throw new MountFailed(
         "the kernel refuses to mount %s: %s%s"
-            .formatted(options.mountPoint(), C.strerror(errno), advice(errno, options)));
+            .formatted(options.mountPoint(), Errno.text(errno), advice(errno, options)));
   }
 
   /**
@@ -114,24 +118,24 @@ final class Mounter {
         "mount",
         () -> {
           boolean mounted =
-              C.unshare(CLONE_FS) == 0
-                  && C.fchdir(directory.descriptor()) == 0
+              PROCESSES.unshare(CLONE_FS) == 0
+                  && PROCESSES.fchdir(directory.descriptor()) == 0
                   && mount.getAsInt() == 0;
-          errno.complete(mounted ? 0 : MountCalls.errno());
+          errno.complete(mounted ? 0 : Errno.last());
         });
     if (errno.join() != 0) {
-      throw new IOException(MountTable.LOCKSTEP_ON_DEVICE + ": " + C.strerror(errno.join()));
+      throw new IOException(MountTable.LOCKSTEP_ON_DEVICE + ": " + Errno.text(errno.join()));
     }
   }
 
   /** Remounts without a change. The kernel syncs the mount for that, and opens nothing in it. */
   static void remount(Path mountPoint) throws IOException {
     byte[] path = NativeText.of(mountPoint.toString());
-    int context = check(C.syscall(FSPICK, AT_FDCWD, path, CLOSE_ON_EXEC), "fspick");
+    int context = check(FILES.syscall(SYS_FSPICK, AT_FDCWD, path, CLOSE_ON_EXEC), "fspick");
     try {
-      check(C.syscall(FSCONFIG, context, RECONFIGURE, 0L, 0L, 0L), "fsconfig");
+      check(FILES.syscall(SYS_FSCONFIG, context, RECONFIGURE, 0L, 0L, 0L), "fsconfig");
     } finally {
-      C.close(context);
+      FILES.close(context);
     }
   }
 

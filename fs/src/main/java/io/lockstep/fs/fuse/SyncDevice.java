@@ -1,9 +1,11 @@
 package io.lockstep.fs.fuse;
 
-import static io.lockstep.fs.fuse.MountCalls.C;
-import static io.lockstep.fs.fuse.MountCalls.O_CLOEXEC;
-import static io.lockstep.fs.fuse.MountCalls.O_RDWR;
-import static io.lockstep.fs.fuse.MountCalls.check;
+import static io.lockstep.linux.Constants.O_CLOEXEC;
+import static io.lockstep.linux.Constants.O_RDWR;
+import static io.lockstep.linux.Constants.POLLIN;
+import static io.lockstep.linux.FailedCall.check;
+import static io.lockstep.linux.FileCalls.FILES;
+import static io.lockstep.linux.MountCalls.MOUNTS;
 
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.core.DaemonThreads;
@@ -57,7 +59,6 @@ public final class SyncDevice implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(SyncDevice.class);
   private static final int F_DUPFD_CLOEXEC = 1030;
-  private static final int POLLIN = 1;
   private static final int POLL_MS = 1000;
 
   /** By then the mount has synced on its own, so that a round asks nothing of the cluster. */
@@ -69,8 +70,8 @@ public final class SyncDevice implements AutoCloseable {
   private final SyncFile file;
   private final SyncRounds rounds;
   private final int mountDevice;
-  private final int namespace = C.open("/proc/self/ns/mnt", O_CLOEXEC);
-  private final int wakeUp = C.eventfd(0, O_CLOEXEC);
+  private final int namespace = FILES.open("/proc/self/ns/mnt", O_CLOEXEC);
+  private final int wakeUp = MOUNTS.eventfd(0, O_CLOEXEC);
   private final Thread thread = DaemonThreads.unstarted("sync-device", this::serve);
 
   private volatile long changedNs = System.nanoTime();
@@ -102,9 +103,9 @@ public final class SyncDevice implements AutoCloseable {
   static SyncDevice create(int mountDevice, ByteBuffer notes, String source, MountOn mount)
       throws IOException {
     LoopDevice loop = LoopDevice.unattached();
-    int opened = C.open("/dev/fuse", O_RDWR | O_CLOEXEC);
-    int connection = C.fcntl(opened, F_DUPFD_CLOEXEC, loop.descriptor() + 1);
-    C.close(opened);
+    int opened = FILES.open("/dev/fuse", O_RDWR | O_CLOEXEC);
+    int connection = MOUNTS.fcntl(opened, F_DUPFD_CLOEXEC, loop.descriptor() + 1);
+    FILES.close(opened);
     notes.order(ByteOrder.nativeOrder()).put(0, new byte[NOTES_BYTES]);
     notes.putInt(LOOP, loop.descriptor()).putInt(CONNECTION, connection);
     SyncDevice device = new SyncDevice(mountDevice, notes);
@@ -123,11 +124,11 @@ public final class SyncDevice implements AutoCloseable {
       thread.start();
       // Older kernels give the device the size that they have cached for the file.
       Files.size(backing.root());
-      int opened = check(C.open(backing.root().toString(), O_RDWR | O_CLOEXEC), "its file");
+      int opened = check(FILES.open(backing.root().toString(), O_RDWR | O_CLOEXEC), "its file");
       try {
         return loop.attach(opened, nodes, source);
       } finally {
-        C.close(opened);
+        FILES.close(opened);
       }
     }
   }
@@ -174,7 +175,7 @@ public final class SyncDevice implements AutoCloseable {
       maybeClean(ending);
       // struct pollfd: descriptor 4 | events 2 | returned events 2
       int[] watched = {file.kernel().descriptor(), POLLIN, wakeUp, POLLIN};
-      C.poll(watched, ending ? 1 : 2, last ? 0 : POLL_MS);
+      MOUNTS.poll(watched, ending ? 1 : 2, last ? 0 : POLL_MS);
       if (watched[1] >> Short.SIZE != 0) {
         if (file.kernel().receive(address, SyncFile.REQUEST_BYTES) == 0) {
           return;
@@ -220,7 +221,7 @@ public final class SyncDevice implements AutoCloseable {
   @Override
   public void close() {
     block.close();
-    C.eventfd_write(wakeUp, 1);
+    MOUNTS.eventfd_write(wakeUp, 1);
     try {
       if (thread.isAlive() && !thread.join(Duration.ofNanos(2 * SyncRounds.UNMOUNTED_NS))) {
         LOG.warn("the kernel does not write the last block; the loop device stays open");
@@ -233,8 +234,8 @@ public final class SyncDevice implements AutoCloseable {
       rounds.close();
     }
     file.kernel().close();
-    C.close(loop.descriptor());
-    C.close(wakeUp);
-    C.close(namespace);
+    FILES.close(loop.descriptor());
+    FILES.close(wakeUp);
+    FILES.close(namespace);
   }
 }

@@ -1,5 +1,7 @@
 package io.lockstep.fs.fuse;
 
+import static io.lockstep.linux.ProcessCalls.PROCESSES;
+
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Map;
@@ -24,8 +26,8 @@ record SyncFile(FuseDevice kernel) {
     return Map.of(
         "fd", Integer.toString(kernel.descriptor()),
         "rootmode", Integer.toOctalString(REGULAR),
-        "user_id", Integer.toUnsignedString(MountCalls.C.getuid()),
-        "group_id", Integer.toUnsignedString(MountCalls.C.getgid()));
+        "user_id", Integer.toUnsignedString(PROCESSES.getuid()),
+        "group_id", Integer.toUnsignedString(PROCESSES.getgid()));
   }
 
   /** Answers with success, if the file has such an operation. */

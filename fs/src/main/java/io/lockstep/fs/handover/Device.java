@@ -1,11 +1,15 @@
 package io.lockstep.fs.handover;
 
+import static io.lockstep.linux.Constants.O_NONBLOCK;
+import static io.lockstep.linux.MountCalls.MOUNTS;
+
 import io.lockstep.core.Check;
 import io.lockstep.core.Range;
 import io.lockstep.fs.fuse.FuseDevice;
 import io.lockstep.fs.fuse.Journal;
 import io.lockstep.fs.fuse.KernelRequest;
 import java.io.IOException;
+import jnr.constants.platform.linux.Fcntl;
 import ru.serce.jnrfuse.ErrorCodes;
 
 /**
@@ -13,8 +17,7 @@ import ru.serce.jnrfuse.ErrorCodes;
  * serve it. Immutable.
  */
 record Device(FuseDevice kernel) implements KernelLink {
-  private static final int F_SETFL = 4;
-  private static final int O_NONBLOCK = 04000;
+  private static final int F_SETFL = Fcntl.F_SETFL.intValue();
 
   int descriptor() {
     return kernel.descriptor();
@@ -43,7 +46,7 @@ record Device(FuseDevice kernel) implements KernelLink {
    */
   @Override
   public boolean tryReceive(RequestSlot into) throws IOException {
-    SystemCalls.C.fcntl(descriptor(), F_SETFL, O_NONBLOCK);
+    MOUNTS.fcntl(descriptor(), F_SETFL, O_NONBLOCK);
     try {
       int size = kernel.receive(into.address(), Journal.REQUEST_BYTES);
       if (size == 0) {
@@ -61,7 +64,7 @@ record Device(FuseDevice kernel) implements KernelLink {
    */
   @Override
   public void block() {
-    SystemCalls.C.fcntl(descriptor(), F_SETFL, 0);
+    MOUNTS.fcntl(descriptor(), F_SETFL, 0);
   }
 
   /** The connection is over. */

@@ -1,5 +1,8 @@
 package io.lockstep.fs.handover;
 
+import static io.lockstep.linux.MountCalls.MOUNTS;
+import static io.lockstep.linux.ProcessCalls.PROCESSES;
+
 import io.lockstep.fs.fuse.FuseControl;
 import io.lockstep.fs.fuse.SyncDevice;
 import java.io.IOException;
@@ -13,6 +16,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import jnr.constants.platform.linux.Fcntl;
+import jnr.constants.platform.linux.WaitFlags;
 
 /**
  * The shell process that holds a mount's connection and starts its successors ({@code keeper.sh}).
@@ -38,8 +43,8 @@ public record Keeper(ProcessHandle process) {
 
   private static final long START_NS = TimeUnit.SECONDS.toNanos(10);
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(2);
-  private static final int F_SETFD = 2;
-  private static final int WNOHANG = 1;
+  private static final int F_SETFD = Fcntl.F_SETFD.intValue();
+  private static final int WNOHANG = WaitFlags.WNOHANG.intValue();
 
   /**
    * Starts the keeper of this process, in a session of its own. The JDK cannot pass descriptors to
@@ -58,10 +63,10 @@ public record Keeper(ProcessHandle process) {
     words.add(FuseControl.abortFile(memory.connection().get()).toString());
     words.add(line(program));
     words.addAll(arguments);
-    devices.forEach(each -> SystemCalls.C.fcntl(each, F_SETFD, 0));
+    devices.forEach(each -> MOUNTS.fcntl(each, F_SETFD, 0));
     int[] pid = {0};
     int errno =
-        SystemCalls.C.posix_spawnp(
+        PROCESSES.posix_spawnp(
             pid, words.getFirst(), 0, 0, words.toArray(String[]::new), environment());
     if (errno != 0) {
       throw new IOException(
@@ -106,7 +111,7 @@ public record Keeper(ProcessHandle process) {
   /** Also removes the zombie of a keeper that this process has started. */
   boolean hasEnded() {
     if (process.isAlive()) {
-      SystemCalls.C.waitpid((int) process.pid(), 0, WNOHANG);
+      PROCESSES.waitpid((int) process.pid(), 0, WNOHANG);
     }
     return !process.isAlive() || Takeover.hasEnded(process.pid());
   }

@@ -1,5 +1,7 @@
 package io.lockstep.fs.handover;
 
+import static io.lockstep.linux.MountCalls.MOUNTS;
+
 import com.kenai.jffi.MemoryIO;
 import io.lockstep.fs.fuse.Journal;
 import io.lockstep.fs.fuse.KernelRequest;
@@ -87,7 +89,7 @@ final class RequestSlot {
     if (index >= RESIDENT) {
       long from = address() + Math.floorMod(-address(), Mount.pageBytes());
       long end = address() + Journal.REQUEST_BYTES;
-      SystemCalls.C.madvise(from, end - end % Mount.pageBytes() - from, MADV_REMOVE);
+      MOUNTS.madvise(from, end - end % Mount.pageBytes() - from, MADV_REMOVE);
     }
   }
 }

@@ -1,5 +1,8 @@
 package io.lockstep.fs.handover;
 
+import static io.lockstep.linux.FailedCall.check;
+import static io.lockstep.linux.MountCalls.MOUNTS;
+
 import io.lockstep.fs.fuse.KilledMount;
 import io.lockstep.fs.fuse.SyncDevice;
 import java.io.IOException;
@@ -50,10 +53,10 @@ final class StateMemory {
   }
 
   static StateMemory create() throws IOException {
-    int descriptor = SystemCalls.C.memfd_create(KilledMount.STATE_MEMORY, 0);
-    if (descriptor < 0) {
-      throw new IOException("no memory for the state of the mount: errno " + SystemCalls.errno());
-    }
+    int descriptor =
+        check(
+            MOUNTS.memfd_create(KilledMount.STATE_MEMORY, 0),
+            "no memory for the state of the mount");
     StateMemory created = new StateMemory(descriptor);
     created.format().set(FORMAT);
     return created;

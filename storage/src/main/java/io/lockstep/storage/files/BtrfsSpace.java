@@ -1,5 +1,8 @@
 package io.lockstep.storage.files;
 
+import static io.lockstep.linux.FileCalls.FILES;
+
+import io.lockstep.linux.LibC;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -43,14 +46,13 @@ public final class BtrfsSpace {
   }
 
   private static UUID filesystemOf(Path directory) throws IOException {
-    Holes.LibC libc = Holes.calls(directory);
-    if (libc == null) {
+    if (!LibC.reaches(directory)) {
       throw new IOException("ioctl(2) cannot be called");
     }
     byte[] answer = new byte[FS_INFO_BYTES];
-    int fd = Holes.open(libc, directory);
-    int result = libc.ioctl(fd, FS_INFO, answer);
-    libc.close(fd);
+    int fd = Holes.open(directory);
+    int result = FILES.ioctl(fd, FS_INFO, answer);
+    FILES.close(fd);
     if (result != 0) {
       throw new IOException("Btrfs does not tell its UUID");
     }

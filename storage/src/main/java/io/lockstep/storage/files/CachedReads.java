@@ -1,13 +1,14 @@
 package io.lockstep.storage.files;
 
+import static io.lockstep.linux.FileCalls.FILES;
+
 import com.kenai.jffi.MemoryIO;
+import io.lockstep.linux.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import jnr.ffi.LibraryLoader;
-import org.jspecify.annotations.Nullable;
 import ru.serce.jnrfuse.ErrorCodes;
 
 /**
@@ -18,51 +19,27 @@ import ru.serce.jnrfuse.ErrorCodes;
  * <p>Confined to one disk agent.
  */
 public final class CachedReads {
-  /** The system call. */
-  public interface VectorReads {
-    long preadv2(int fd, long[] addressAndLength, int count, long offset, int flags);
-  }
-
   public enum Result {
     READ,
     /** The kernel has begun to fetch the bytes, or has failed to. */
     NOT_CACHED,
-    /** The file is short or gone, or the system lacks the call. An ordinary read must follow. */
+    /**
+     * The file is short or gone, or the filesystem lacks the call. An ordinary read must follow.
+     */
     UNKNOWN
   }
 
   private static final int OPEN_MAX = 64;
   private static final int NO_WAIT = 8;
 
-  private static final class Call {
-    private static final @Nullable VectorReads LIBC = load();
-
-    private static @Nullable VectorReads load() {
-      try {
-        VectorReads libc =
-            LibraryLoader.create(VectorReads.class).searchDefault().failImmediately().load("c");
-        // A missing function shows only when it is called.
-        libc.preadv2(-1, new long[2], 1, 0, NO_WAIT);
-        return libc;
-      } catch (UnsatisfiedLinkError _) {
-        return null;
-      }
-    }
-  }
-
   private final Map<Path, Integer> open = new LinkedHashMap<>(16, 0.75f, true);
   private boolean unsupported;
 
   public CachedReads() {}
 
-  /** Whether the system has the call. The first answer takes a while. */
-  public static boolean prepare() {
-    return Call.LIBC != null;
-  }
-
   /** Fills a direct buffer. The file stays open until {@link #close}, or until others follow. */
   public Result read(Path file, ByteBuffer target, long offset) {
-    if (unsupported || !prepare()) {
+    if (unsupported) {
       return Result.UNKNOWN;
     }
     int fd;
@@ -74,9 +51,9 @@ public final class CachedReads {
     long address = MemoryIO.getInstance().getDirectBufferAddress(target);
     for (long at = offset; target.hasRemaining(); ) {
       long[] vector = {address + target.position(), target.remaining()};
-      long count = Call.LIBC.preadv2(fd, vector, 1, at, NO_WAIT);
+      long count = FILES.preadv2(fd, vector, 1, at, NO_WAIT);
       if (count <= 0) {
-        int error = count == 0 ? 0 : Holes.errno();
+        int error = count == 0 ? 0 : Errno.last();
         unsupported = error == ErrorCodes.EOPNOTSUPP();
         return error == ErrorCodes.EAGAIN() || error == ErrorCodes.EIO()
             ? Result.NOT_CACHED
@@ -99,7 +76,7 @@ public final class CachedReads {
       if (open.size() >= OPEN_MAX) {
         close(open.keySet().iterator().next());
       }
-      fd = Holes.open(Holes.calls(file), file);
+      fd = Holes.open(file);
       open.put(file, fd);
     }
     return fd;
@@ -109,7 +86,7 @@ public final class CachedReads {
   public void close(Path file) {
     Integer fd = open.remove(file);
     if (fd != null) {
-      Holes.calls(file).close(fd);
+      FILES.close(fd);
     }
   }
 }

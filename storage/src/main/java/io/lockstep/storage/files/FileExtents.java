@@ -1,6 +1,9 @@
 package io.lockstep.storage.files;
 
+import static io.lockstep.linux.FileCalls.FILES;
+
 import io.lockstep.core.Range;
+import io.lockstep.linux.LibC;
 import io.lockstep.wire.Convert;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -36,15 +39,14 @@ public final class FileExtents implements AutoCloseable {
    */
   public boolean tryMap(Path file, Range range, boolean unwritten, Consumer<Range> found)
       throws IOException {
-    Holes.LibC libc = open(file);
-    if (libc == null) {
+    if (!tryOpen(file)) {
       return false;
     }
     long at = range.offset();
     int count = EXTENTS_AT_ONCE;
     while (count == EXTENTS_AT_ONCE && at < range.end() && !isExhausted()) {
       Fiemap map = new Fiemap(new Range(at, range.end()), EXTENTS_AT_ONCE);
-      if (libc.ioctl(fd, Fiemap.IOCTL, map.bytes()) != 0) {
+      if (FILES.ioctl(fd, Fiemap.IOCTL, map.bytes()) != 0) {
         return false;
       }
       count = map.count();
@@ -62,35 +64,37 @@ public final class FileExtents implements AutoCloseable {
 
   /** Asks with lseek(2), which may look far beyond the range, and on ZFS waits for a sync. */
   public void seek(Path file, Range range, Consumer<Range> found) throws IOException {
-    Holes.LibC libc = open(file);
-    if (libc == null) {
+    if (!tryOpen(file)) {
       found.accept(range);
       return;
     }
     for (long at = range.offset(); !isExhausted(); rangesLeft--) {
-      long data = Holes.next(libc, fd, range.end(), at, /* hole= */ false);
+      long data = Holes.next(fd, range.end(), at, /* hole= */ false);
       if (data == Holes.NONE || data >= range.end()) {
         return;
       }
-      at = Convert.wholeBlocks(Holes.next(libc, fd, range.end(), data, /* hole= */ true));
+      at = Convert.wholeBlocks(Holes.next(fd, range.end(), data, /* hole= */ true));
       found.accept(new Range(data, at).blocks());
     }
   }
 
-  private Holes.@Nullable LibC open(Path file) throws IOException {
-    Holes.LibC libc = Holes.calls(file);
-    if (libc != null && !file.equals(opened)) {
+  /** False in the simulator. */
+  private boolean tryOpen(Path file) throws IOException {
+    if (!LibC.reaches(file)) {
+      return false;
+    }
+    if (!file.equals(opened)) {
       close();
-      fd = Holes.open(libc, file);
+      fd = Holes.open(file);
       opened = file;
     }
-    return libc;
+    return true;
   }
 
   @Override
   public void close() {
     if (opened != null) {
-      Holes.calls(opened).close(fd);
+      FILES.close(fd);
       opened = null;
     }
   }

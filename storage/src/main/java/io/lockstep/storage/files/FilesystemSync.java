@@ -1,16 +1,16 @@
 package io.lockstep.storage.files;
 
+import static io.lockstep.linux.FailedCall.check;
+import static io.lockstep.linux.FileCalls.FILES;
+
+import io.lockstep.linux.LibC;
 import java.io.IOException;
-import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import jnr.ffi.LastError;
-import jnr.ffi.LibraryLoader;
-import jnr.ffi.Runtime;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,17 +23,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Immutable.
  */
 public final class FilesystemSync implements AutoCloseable {
-  /** The system calls. */
-  public interface LibC {
-    int open(String path, int flags);
-
-    int syncfs(int fd);
-
-    int close(int fd);
-  }
-
-  private static final int READ_ONLY_CLOSE_ON_EXEC = 02000000;
-
   /** Others may do nothing, as FUSE does. */
   private static final Set<String> FILESYSTEMS = Set.of("ext4", "xfs", "btrfs");
 
@@ -42,26 +31,22 @@ public final class FilesystemSync implements AutoCloseable {
 
   private static final Pattern VERSION = Pattern.compile("([0-9]{1,4})\\.([0-9]{1,4}).*");
 
-  private final LibC libc;
   private final int fd;
 
-  private FilesystemSync(LibC libc, int fd) {
-    this.libc = libc;
+  private FilesystemSync(int fd) {
     this.fd = fd;
   }
 
   /** Returns null if the call cannot be trusted for this directory. */
   public static @Nullable FilesystemSync tryOpen(Path directory) {
     try {
-      if (!directory.getFileSystem().equals(FileSystems.getDefault())
+      if (!LibC.reaches(directory)
           || !reportsErrors(System.getProperty("os.version"))
           || !FILESYSTEMS.contains(Files.getFileStore(directory).type())) {
         return null;
       }
-      LibC libc = LibraryLoader.create(LibC.class).failImmediately().searchDefault().load();
-      int fd = libc.open(directory.toString(), READ_ONLY_CLOSE_ON_EXEC);
-      return fd < 0 ? null : new FilesystemSync(libc, fd);
-    } catch (IOException | UnsatisfiedLinkError _) {
+      return new FilesystemSync(Holes.open(directory));
+    } catch (IOException _) {
       return null;
     }
   }
@@ -77,14 +62,11 @@ public final class FilesystemSync implements AutoCloseable {
 
   /** Blocks until all that was written before is durable. */
   public void run() throws IOException {
-    if (libc.syncfs(fd) != 0) {
-      throw new IOException(
-          "error " + LastError.getLastError(Runtime.getSystemRuntime()) + " of syncfs(2)");
-    }
+    check(FILES.syncfs(fd), "syncfs(2)");
   }
 
   @Override
   public void close() {
-    libc.close(fd);
+    FILES.close(fd);
   }
 }

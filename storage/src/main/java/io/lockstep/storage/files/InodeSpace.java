@@ -1,22 +1,21 @@
 package io.lockstep.storage.files;
 
+import static io.lockstep.linux.FileCalls.FILES;
+
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.linux.FileCalls;
+import io.lockstep.linux.LibC;
 import io.lockstep.wire.message.DiskInodes;
 import java.io.IOException;
 import java.nio.file.FileStore;
-import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import jnr.ffi.LibraryLoader;
 import jnr.ffi.Memory;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
-import jnr.ffi.annotations.Out;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import ru.serce.jnrfuse.struct.Statvfs;
 
 /**
@@ -25,18 +24,11 @@ import ru.serce.jnrfuse.struct.Statvfs;
  * members had room for can be settled. Immutable.
  */
 public final class InodeSpace {
-  /** The system call; the JDK has none. */
-  public interface Calls {
-    int statvfs(String path, @Out Pointer fields);
-  }
-
   private static final long RESERVE_MIN = 64;
   private static final long RESERVE_MAX = 4096;
 
   /** On 64-bit Linux, with the spare words that {@link Statvfs} may leave out. */
   private static final int STATVFS_BYTES = 112;
-
-  private static final Logger LOG = LoggerFactory.getLogger(InodeSpace.class);
 
   /** What the disk says. A total of 0 means no limit, as on Btrfs. */
   private record Count(long total, long free) {
@@ -58,16 +50,12 @@ public final class InodeSpace {
   }
 
   public static InodeSpace of(Path directory, FileStore store) {
-    if (!directory.getFileSystem().equals(FileSystems.getDefault())) {
+    if (!LibC.reaches(directory)) {
       return new InodeSpace(() -> simulated(store), "");
     }
-    try {
-      Calls libc = LibraryLoader.create(Calls.class).failImmediately().searchDefault().load();
-      return new InodeSpace(() -> statvfs(libc, directory), disk(directory));
-    } catch (UnsatisfiedLinkError e) {
-      LOG.warn("free inodes are not watched: no system calls: {}", e.getMessage());
-      return UNLIMITED;
-    }
+    // Bound here, so that a daemon without the calls stops at its start.
+    FileCalls calls = FILES;
+    return new InodeSpace(() -> statvfs(calls, directory), disk(directory));
   }
 
   /** Names a filesystem by the running kernel and its device there. Copied images share a UUID. */
@@ -82,10 +70,10 @@ public final class InodeSpace {
   }
 
   /** If the disk does not answer, the creation of the file fails with its own reason. */
-  private static Count statvfs(Calls libc, Path directory) {
+  private static Count statvfs(FileCalls calls, Path directory) {
     Pointer memory = Memory.allocate(Runtime.getSystemRuntime(), STATVFS_BYTES);
     Statvfs found = Statvfs.of(memory);
-    boolean counts = libc.statvfs(directory.toString(), memory) == 0 && found.f_files.get() > 0;
+    boolean counts = calls.statvfs(directory.toString(), memory) == 0 && found.f_files.get() > 0;
     return counts ? new Count(found.f_files.get(), found.f_favail.get()) : Count.UNLIMITED;
   }
 

@@ -3,11 +3,11 @@ package io.lockstep.storage.store;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Range;
+import io.lockstep.linux.LibC;
 import io.lockstep.storage.files.BadSector;
 import io.lockstep.storage.files.BufferPool;
 import io.lockstep.storage.files.CachedReads;
 import io.lockstep.storage.files.FilePart;
-import io.lockstep.storage.files.Holes;
 import io.lockstep.storage.files.ObjectBytes;
 import io.lockstep.storage.files.ObjectFile;
 import io.lockstep.storage.files.StoreFailure;
@@ -129,7 +129,7 @@ final class BadSectorAvoidingFile implements ObjectBytes {
   }
 
   private CachedReads.Result readCached(FilePart part, ByteBuffer target, CachedReads cache) {
-    if (Holes.calls(part.file()) == null) {
+    if (!LibC.reaches(part.file())) {
       return files.isCached(part) ? CachedReads.Result.UNKNOWN : CachedReads.Result.NOT_CACHED;
     }
     CachedReads.Result result = cache.read(part.file(), target, part.bytes().offset());

@@ -1,15 +1,15 @@
 package io.lockstep.storage.store;
 
 import io.lockstep.core.Outcome;
+import io.lockstep.linux.FailedCall;
+import io.lockstep.linux.LibC;
+import io.lockstep.linux.Statx;
 import io.lockstep.storage.directory.ReplicaDirectory;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.rows.Family;
 import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.wire.Convert;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -17,7 +17,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import jnr.ffi.LibraryLoader;
 
 /**
  * Adds up, page by page, what the objects of a replica take on the disk. Holes do not count, and
@@ -25,28 +24,10 @@ import jnr.ffi.LibraryLoader;
  * one thread at a time.
  */
 public final class ReplicaSpace {
-  /**
-   * The JDK does not tell a file's blocks. The result of statx(2) has one layout on all machines.
-   */
-  public interface LibC {
-    int statx(int directory, String path, int flags, int mask, byte[] result);
-  }
-
-  private static final int AT_FDCWD = -100;
-  private static final int STATX_BLOCKS = 0x400;
-  private static final int STATX_BYTES = 256;
-  private static final int STX_BLOCKS_OFFSET = 48;
-  private static final int SECTOR_BYTES = 512;
-
   private static final int PAGE_OBJECTS = 256;
 
   /** Up to this size, a plain object counts by its record, without a look at its file. */
   private static final long SMALL_BYTES_MAX = 256 << 10;
-
-  /** Loaded at first use. */
-  private static final class Calls {
-    static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
-  }
 
   private final Layers layers;
   private final ReplicaDirectory directories;
@@ -113,7 +94,7 @@ public final class ReplicaSpace {
         if (used && layers.isLinked(family, layer)) {
           Path file = layers.path(family, layer);
           // A simulated disk has no blocks.
-          boolean real = file.getFileSystem().equals(FileSystems.getDefault());
+          boolean real = LibC.reaches(file);
           layers.linked().add(family, layer, real ? allocatedBytes(file) : Files.size(file));
           gone.remove(layer);
         }
@@ -129,15 +110,10 @@ public final class ReplicaSpace {
 
   /** 0 if the file is gone. */
   static long allocatedBytes(Path file) throws IOException {
-    byte[] result = new byte[STATX_BYTES];
     try {
-      if (Calls.LIBC.statx(AT_FDCWD, file.toString(), 0, STATX_BLOCKS, result) != 0) {
-        return Files.exists(file) ? Files.size(file) : 0;
-      }
-    } catch (LinkageError e) {
-      throw new IOException("statx(2) cannot be called: " + e.getMessage(), e);
+      return Statx.of(file).allocatedBytes();
+    } catch (FailedCall _) {
+      return Files.exists(file) ? Files.size(file) : 0;
     }
-    return SECTOR_BYTES
-        * ByteBuffer.wrap(result).order(ByteOrder.nativeOrder()).getLong(STX_BLOCKS_OFFSET);
   }
 }

@@ -53,7 +53,12 @@ public final class Main implements Callable<Integer> {
   @Spec private CommandSpec spec;
 
   public static void main(String[] arguments) {
-    System.exit(commandLine(arguments).execute(arguments));
+    CommandLine lockstep = commandLine(arguments);
+    try {
+      System.exit(lockstep.execute(arguments));
+    } catch (UnsatisfiedLinkError e) {
+      System.exit(complain(lockstep, e.getMessage(), ExitCodes.FAILED));
+    }
   }
 
   /**

@@ -1,11 +1,12 @@
 package io.lockstep.tools.process;
 
+import static io.lockstep.linux.ProcessCalls.PROCESSES;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import jnr.ffi.LibraryLoader;
 
 /**
  * Replaces this process by a new run of its command line. Its pid, its parent and its standard
@@ -13,11 +14,6 @@ import jnr.ffi.LibraryLoader;
  * thread survives, not even one that spins in native code. Immutable.
  */
 public final class Restart {
-  /** The system call; the JDK has none. */
-  public interface Exec {
-    int execvp(String program, String[] arguments);
-  }
-
   /**
    * Java's descriptors survive an exec, with their ports and locks. Only the next program can close
    * them all, because no thread opens new ones then.
@@ -34,11 +30,6 @@ public final class Restart {
         new ArrayList<>(List.of("bash", "--norc", "-c", CLOSE_AND_RUN, "lockstep"));
     words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     words.addAll(own.subList(1, own.size() - 1));
-    // JNR ends the array with a null pointer.
-    LibraryLoader.create(Exec.class)
-        .failImmediately()
-        .searchDefault()
-        .load()
-        .execvp(words.getFirst(), words.toArray(String[]::new));
+    PROCESSES.execvp(words.getFirst(), words.toArray(String[]::new));
   }
 }

@@ -9,8 +9,6 @@ import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
 import io.lockstep.storage.directory.StorageDirectory;
-import io.lockstep.storage.files.CachedReads;
-import io.lockstep.storage.files.Holes;
 import io.lockstep.storage.rows.RocksRows;
 import io.lockstep.storage.server.ReplicaRules;
 import io.lockstep.storage.server.StorageAgents;
@@ -161,8 +159,6 @@ public final class StorageProcess {
           server.renew(renewed);
         });
     Ready.write("storage", listener.address(), settings.readyFile());
-    Holes.prepare();
-    CachedReads.prepare();
   }
 
   private static void reportFlushes(Path data, SelfCheck check, StorageDaemon daemon) {

@@ -1,5 +1,19 @@
 package io.lockstep.tools.undelete;
 
+import static io.lockstep.linux.Constants.AT_FDCWD;
+import static io.lockstep.linux.Constants.AT_REMOVEDIR;
+import static io.lockstep.linux.Constants.O_CREAT;
+import static io.lockstep.linux.Constants.O_DIRECTORY;
+import static io.lockstep.linux.Constants.O_NOFOLLOW;
+import static io.lockstep.linux.Constants.O_PATH;
+import static io.lockstep.linux.Constants.O_WRONLY;
+import static io.lockstep.linux.Constants.SEEK_DATA;
+import static io.lockstep.linux.Constants.SEEK_HOLE;
+import static io.lockstep.linux.Constants.SYS_GETDENTS64;
+import static io.lockstep.linux.Constants.SYS_MKNODAT;
+import static io.lockstep.linux.FailedCall.check;
+import static io.lockstep.linux.FileCalls.FILES;
+import static io.lockstep.linux.TreeCalls.TREES;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.lockstep.linux.FailedCall;
@@ -9,8 +23,6 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
-import jnr.ffi.LibraryLoader;
 import org.jspecify.annotations.Nullable;
 import ru.serce.jnrfuse.ErrorCodes;
 
@@ -19,22 +31,8 @@ import ru.serce.jnrfuse.ErrorCodes;
  * redirect the work by renaming, and paths may have any length. Confined to one thread at a time.
  */
 final class HeldFile implements AutoCloseable {
-  private static final FileCalls C =
-      LibraryLoader.create(FileCalls.class).failImmediately().load("c");
-  private static final boolean ARM = "aarch64".equals(System.getProperty("os.arch"));
-  private static final int O_WRONLY = 01;
-  private static final int O_CREAT = 0100;
-  private static final int O_DIRECTORY = ARM ? 040000 : 0200000;
-  private static final int O_NOFOLLOW = ARM ? 0100000 : 0400000;
-  private static final int O_PATH = 010000000;
-  private static final int AT_FDCWD = -100;
-  private static final int AT_REMOVEDIR = 0x200;
-  private static final int AT_EMPTY_PATH = 0x1000;
-  private static final int STATX_BASIC_STATS = 0x7ff;
   private static final int RENAME_NOREPLACE = 1;
   private static final int LOCK_EX_NB = 6;
-  private static final int SEEK_DATA = 3;
-  private static final int SEEK_HOLE = 4;
   private static final int PAGE_BYTES = 4096;
   private static final int XATTR_BYTES_MAX = 65_536;
   private static final int DIRENT_LENGTH_OFFSET = 16;
@@ -55,7 +53,7 @@ final class HeldFile implements AutoCloseable {
   }
 
   static int ownUser() {
-    return C.geteuid();
+    return TREES.geteuid();
   }
 
   /** The file at a path that leads through no symbolic link. */
@@ -102,7 +100,7 @@ final class HeldFile implements AutoCloseable {
 
   /** Opens this very file for reading. */
   HeldFile reopen() throws FailedCall {
-    return new HeldFile((int) check(C.openat(AT_FDCWD, c(self()), 0, 0), path), path);
+    return new HeldFile(check(FILES.openat(AT_FDCWD, c(self()), 0, 0), path), path);
   }
 
   HeldFile create(String name) throws FailedCall {
@@ -110,33 +108,36 @@ final class HeldFile implements AutoCloseable {
   }
 
   void makeDirectory(String name) throws FailedCall {
-    check(C.mkdirat(fd, c(name), 0700), path);
+    check(TREES.mkdirat(fd, c(name), 0700), path);
   }
 
   void makeSpecial(String name, Statx like) throws FailedCall {
-    check(C.mknodat(fd, c(name), like.type() | 0600, like.device()), path.child(name));
+    check(
+        FILES.syscall(SYS_MKNODAT, fd, c(name), like.type() | 0600, like.device()),
+        path.child(name));
   }
 
   void makeSymlink(String name, HeldFile like) throws FailedCall {
-    check(C.symlinkat(c(readLink(like.fd, "", like.path)), fd, c(name)), path.child(name));
+    check(TREES.symlinkat(c(readLink(like.fd, "", like.path)), fd, c(name)), path.child(name));
   }
 
   void link(String name, HeldFile into, String newName) throws FailedCall {
-    check(C.linkat(fd, c(name), into.fd, c(newName), 0), into.path.child(newName));
+    check(TREES.linkat(fd, c(name), into.fd, c(newName), 0), into.path.child(newName));
   }
 
   /** Fails with EEXIST if the new name is taken. */
   void move(String name, HeldFile into, String newName) throws FailedCall {
     check(
-        C.renameat2(fd, c(name), into.fd, c(newName), RENAME_NOREPLACE), into.path.child(newName));
+        TREES.renameat2(fd, c(name), into.fd, c(newName), RENAME_NOREPLACE),
+        into.path.child(newName));
   }
 
   void unlink(String name) throws FailedCall {
-    check(C.unlinkat(fd, c(name), 0), path.child(name));
+    check(TREES.unlinkat(fd, c(name), 0), path.child(name));
   }
 
   void removeDirectory(String name) throws FailedCall {
-    check(C.unlinkat(fd, c(name), AT_REMOVEDIR), path.child(name));
+    check(TREES.unlinkat(fd, c(name), AT_REMOVEDIR), path.child(name));
   }
 
   /** Visits the entries of this directory, of which it keeps one page in memory. */
@@ -146,7 +147,7 @@ final class HeldFile implements AutoCloseable {
     try (HeldFile open = reopen()) {
       long end;
       do {
-        end = check(C.getdents64(open.fd, page, page.length), path);
+        end = check(FILES.syscall(SYS_GETDENTS64, open.fd, page, page.length), path);
         String all = new String(page, ISO_8859_1);
         for (int at = 0; at < end; at += fields.getShort(at + DIRENT_LENGTH_OFFSET)) {
           int start = at + DIRENT_NAME_OFFSET;
@@ -164,7 +165,7 @@ final class HeldFile implements AutoCloseable {
   /** Where the next data begins; {@code Long.MAX_VALUE} if only a hole follows. */
   long nextData(long offset) throws FailedCall {
     try {
-      return check(C.lseek(fd, offset, SEEK_DATA), path);
+      return check(FILES.lseek(fd, offset, SEEK_DATA), path);
     } catch (FailedCall e) {
       e.expect(ErrorCodes.ENXIO());
       return Long.MAX_VALUE;
@@ -172,55 +173,53 @@ final class HeldFile implements AutoCloseable {
   }
 
   long nextHole(long offset) throws FailedCall {
-    return check(C.lseek(fd, offset, SEEK_HOLE), path);
+    return check(FILES.lseek(fd, offset, SEEK_HOLE), path);
   }
 
   /** Copies 1 to {@code count} bytes to the same offset in another file, and returns how many. */
   long copyTo(HeldFile other, long offset, long count, ByteBuffer buffer) throws IOException {
-    long read = check(C.pread(fd, buffer, Math.min(count, buffer.capacity()), offset), path);
+    long read = check(FILES.pread(fd, buffer, Math.min(count, buffer.capacity()), offset), path);
     if (read == 0) {
       throw new IOException(path + " ends early, at byte " + offset);
     }
-    return check(C.pwrite(other.fd, buffer, read, offset), other.path);
+    return check(FILES.pwrite(other.fd, buffer, read, offset), other.path);
   }
 
   void resize(long sizeBytes) throws FailedCall {
-    check(C.ftruncate(fd, sizeBytes), path);
+    check(TREES.ftruncate(fd, sizeBytes), path);
   }
 
   void sync() throws FailedCall {
-    check(C.fsync(fd), path);
+    check(TREES.fsync(fd), path);
   }
 
   /** Fails with EAGAIN if another process has the lock. */
   void lock() throws FailedCall {
-    check(C.flock(fd, LOCK_EX_NB), path);
+    check(TREES.flock(fd, LOCK_EX_NB), path);
   }
 
   // ---- attributes
 
   Statx status() throws FailedCall {
-    byte[] bytes = new byte[Statx.SIZE_BYTES];
-    check(C.statx(fd, c(""), AT_EMPTY_PATH, STATX_BASIC_STATS, bytes), path);
-    return new Statx(bytes);
+    return Statx.of(fd, path);
   }
 
   /** An id of -1 stays as it is. */
   void setOwner(int user, int group) throws FailedCall {
-    check(C.chown(self(), user, group), path);
+    check(TREES.chown(self(), user, group), path);
   }
 
   void setMode(int mode) throws FailedCall {
-    check(C.chmod(self(), mode), path);
+    check(TREES.chmod(self(), mode), path);
   }
 
   void setTimes(Statx like) throws FailedCall {
-    check(C.utimensat(AT_FDCWD, self(), like.times(), 0), path);
+    check(TREES.utimensat(AT_FDCWD, self(), like.times(), 0), path);
   }
 
   List<String> xattrs() throws FailedCall {
     byte[] names = new byte[XATTR_BYTES_MAX];
-    int length = (int) check(C.listxattr(self(), names, names.length), path);
+    int length = (int) check(TREES.listxattr(self(), names, names.length), path);
     return length == 0
         ? List.of()
         : List.of(new String(names, 0, length - 1, ISO_8859_1).split("\0", -1));
@@ -229,21 +228,21 @@ final class HeldFile implements AutoCloseable {
   byte[] xattr(String name) throws FailedCall {
     byte[] value = new byte[XATTR_BYTES_MAX];
     return Arrays.copyOf(
-        value, (int) check(C.getxattr(self(), c(name), value, value.length), path));
+        value, (int) check(TREES.getxattr(self(), c(name), value, value.length), path));
   }
 
   void setXattr(String name, byte[] value) throws FailedCall {
-    check(C.setxattr(self(), c(name), value, value.length, 0), path);
+    check(TREES.setxattr(self(), c(name), value, value.length, 0), path);
   }
 
   void removeXattr(String name) throws FailedCall {
-    check(C.removexattr(self(), c(name)), path);
+    check(TREES.removexattr(self(), c(name)), path);
   }
 
   /** Reports nothing: {@link #sync} has reported the errors of writing. */
   @Override
   public void close() {
-    C.close(fd);
+    FILES.close(fd);
   }
 
   /** Leads to this file itself, even if it is a symbolic link, and without opening it. */
@@ -254,24 +253,16 @@ final class HeldFile implements AutoCloseable {
   private static HeldFile open(int directory, String name, int flags, RawPath path)
       throws FailedCall {
     return new HeldFile(
-        (int) check(C.openat(directory, c(name), flags | O_NOFOLLOW, 0600), path), path);
+        check(FILES.openat(directory, c(name), flags | O_NOFOLLOW, 0600), path), path);
   }
 
   private static String readLink(int directory, String name, RawPath path) throws FailedCall {
     byte[] target = new byte[PAGE_BYTES];
-    int length = (int) check(C.readlinkat(directory, c(name), target, target.length), path);
+    int length = (int) check(TREES.readlinkat(directory, c(name), target, target.length), path);
     return new String(target, 0, length, ISO_8859_1);
   }
 
   private static byte[] c(String name) {
     return (name + '\0').getBytes(ISO_8859_1);
-  }
-
-  private static long check(long result, RawPath about) throws FailedCall {
-    if (result < 0) {
-      int errno = jnr.ffi.Runtime.getRuntime(C).getLastError();
-      throw new FailedCall(errno, about + ": " + C.strerror(errno).toLowerCase(Locale.ROOT));
-    }
-    return result;
   }
 }
