@@ -34,7 +34,6 @@ import static io.lockstep.simulation.Feature.SEGMENT_SIZES;
 import static io.lockstep.simulation.Feature.SETS;
 import static io.lockstep.simulation.Feature.SHORT_DEADLINES;
 import static io.lockstep.simulation.Feature.SNAPSHOTS;
-import static io.lockstep.simulation.Feature.THIRD_LEVEL;
 import static io.lockstep.simulation.Feature.THREE_MASTERS;
 import static io.lockstep.simulation.Feature.UNDELETE;
 import static io.lockstep.simulation.Feature.UPGRADE;
@@ -124,7 +123,6 @@ final class Exclusions {
               Set.of(CALL_TIMEOUTS, OTHER_TIMERS),
               "a deadline may end a session, and with it the buffered writes"),
           new Row(allBut(MIRRORS), Set.of(RESTORED_SOURCES), "no other workload has a mirror"),
-          new Row(allBut(LARGE_FILES), Set.of(THIRD_LEVEL), "UPGRADE has the earlier levels"),
           new Row(
               allBut(BURSTS, SHARED_FILES, IMAGES, AGED_FILE),
               Set.of(ORDERLY_STOPS, ONLY_ORDERLY_STOPS),
@@ -155,7 +153,7 @@ final class Exclusions {
           new Row(
               Set.of(CLONES), Set.of(RESTORE), "a restore leaves unfinished clones to an operator"),
           new Row(Set.of(RESTORE), Set.of(THREE_MASTERS), "that drill restores only one master"),
-          new Row(Set.of(CLASSES), Set.of(UPGRADE), "earlier levels have no classes"),
+          new Row(Set.of(CLASSES), Set.of(UPGRADE), "no upgrade changes what classes do"),
           new Row(
               Set.of(CLASSES),
               Set.of(ROT, RESTORE),

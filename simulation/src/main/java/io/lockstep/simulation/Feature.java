@@ -85,16 +85,17 @@ enum Feature {
   OTHER_INLINE_LIMITS(2),
   /** Reads do not overlap in the storage daemons. */
   NO_PREFETCHES(2),
-  /** The cluster begins at an earlier feature level, and is upgraded under load (P19). */
+  /**
+   * The cluster begins at the oldest feature level that is served, and is upgraded under load
+   * (P19).
+   */
   UPGRADE(4),
-  /** The cluster stays at the first feature level that has segments. */
-  THIRD_LEVEL(2),
 
   /** One disk forgets its last seconds in power cuts (P55). No other fault hits a daemon. */
   FORGETFUL_DISK(5);
 
   /** The features that change a setting with which Lockstep is shipped. */
-  static final Set<Feature> SETTINGS = Set.copyOf(EnumSet.range(NAMES_SYNC, THIRD_LEVEL));
+  static final Set<Feature> SETTINGS = Set.copyOf(EnumSet.range(NAMES_SYNC, UPGRADE));
 
   /** It is on in one of so many seeds that allow it. Empty if each seed chooses these odds. */
   final OptionalInt oneIn;

@@ -63,12 +63,7 @@ record Recipe(
 
   /** The feature level at which the cluster begins. */
   int level() {
-    if (has(Feature.UPGRADE)) {
-      boolean needsSets = has(Feature.SETS) || has(Feature.MOVES);
-      int lowest = needsSets ? FeatureLevel.SECOND : FeatureLevel.FIRST;
-      return chance().between("level", lowest, FeatureLevel.HIGHEST - 1);
-    }
-    return has(Feature.THIRD_LEVEL) ? FeatureLevel.THIRD : FeatureLevel.HIGHEST;
+    return has(Feature.UPGRADE) ? FeatureLevel.OLDEST_SERVED : FeatureLevel.HIGHEST;
   }
 
   /** The files of a run are so small that each seed chooses what counts as small or scattered. */
@@ -102,7 +97,7 @@ record Recipe(
         case OTHER_INLINE_LIMITS ->
             variants.withInline(InlineChoice.limits(chance().stream("inline")));
         case NO_PREFETCHES -> variants.withoutPrefetches();
-        case UPGRADE, THIRD_LEVEL -> variants.withFirstLevel(level());
+        case UPGRADE -> variants.withFirstLevel(level());
         default -> {}
       }
     }

@@ -1,7 +1,13 @@
 package io.lockstep.simulation;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.SegmentMutant;
+import io.lockstep.simulation.cluster.Variants;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -23,7 +29,6 @@ class SegmentHuntTest {
     "WAITS_SILENTLY, 1",
     "UNSYNCED_FLOOR, 1",
     "CUTS_BEFORE_LABEL, 1",
-    "DROPS_WITH_BYTES, 1",
     "UNMARKED_LAYOUT, 1",
     "RELEASES_FILE_FIRST, 1",
     "RELEASES_UNSYNCED, 1",
@@ -35,5 +40,29 @@ class SegmentHuntTest {
   @Timeout(900)
   void seedsWithLargeFilesFindIt(SegmentMutant mutant, long first) {
     Seeds.of(Workload.LARGE_FILES).from(first).assertFind(mutant, mutant.patch());
+  }
+
+  /**
+   * A mount empties segments itself only behind more cuts than a seed makes. So each file acts here
+   * as if its list of cuts were full, and the seed must pass that way without the mutant.
+   */
+  @Test
+  @Tag("soak")
+  @Timeout(900)
+  void seedsWithFullListsOfCutsFindDropsWithBytes() {
+    String hasRoom = "earlier < SegmentTruncations.MAX";
+    Patch right = Patch.of("io.lockstep.replication.segments.Reshape", hasRoom, "false");
+    Patch wrong = SegmentMutant.DROPS_WITH_BYTES.patch().and(hasRoom, "false");
+    long seed =
+        Seeds.of(Workload.LARGE_FILES).stream()
+            .filter(each -> !problems(wrong, each).isEmpty())
+            .findFirst()
+            .orElseThrow();
+
+    assertThat(problems(right, seed)).as("seed %d", seed).isEmpty();
+  }
+
+  private static List<String> problems(Patch patch, long seed) {
+    return patch.call(() -> Seeds.run(seed, Variants.production()).problems());
   }
 }

@@ -130,10 +130,12 @@ class SwarmTest {
   }
 
   @Test
-  void clustersBeginAtEachLevel() {
+  void clustersBeginAtEachLevelThatIsServed() {
     assertThat(recipes(1, 1000))
         .map(Recipe::level)
         .containsAll(
-            IntStream.rangeClosed(FeatureLevel.FIRST, FeatureLevel.HIGHEST).boxed().toList());
+            IntStream.rangeClosed(FeatureLevel.OLDEST_SERVED, FeatureLevel.HIGHEST)
+                .boxed()
+                .toList());
   }
 }

@@ -1,6 +1,5 @@
 package io.lockstep.simulation.cluster;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -214,7 +213,7 @@ public final class Cluster implements AutoCloseable {
         10,
         () -> storages.stream().allMatch(node -> node.daemon().isRegistered()));
     CreateVolume.Builder create = CreateVolume.newBuilder().setName(VOLUME).setReplicas(replicas);
-    if (segmentBytes() > 0 && variants.firstLevel >= FeatureLevel.THIRD) {
+    if (segmentBytes() > 0) {
       create.getOptionsBuilder().setSegmentBytes(segmentBytes());
     }
     boolean[] made = {false};

@@ -1,7 +1,5 @@
 package io.lockstep.simulation.cluster;
 
-import io.lockstep.core.FeatureLevel;
-import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.Peer;
@@ -71,7 +69,7 @@ public final class Lapses {
   void lookAt(long session) {
     if (session != endedSession && masters.appliedIndex() != appliedIndex) {
       appliedIndex = masters.appliedIndex();
-      if (masters.catalogue(all -> all.session(session)) == null && keepsWork()) {
+      if (masters.catalogue(all -> all.session(session)) == null) {
         endedSession = session;
         endedNs = host.time().nowNs();
         host.time().note("watch", "the log has ended the session of " + host.name());
@@ -118,7 +116,7 @@ public final class Lapses {
 
   private void onRelease(long inode, boolean clean) {
     Long sinceNs = clearedNs.remove(inode);
-    if (!clean && keepsWork()) {
+    if (!clean) {
       releasedNs.put(inode, host.time().nowNs());
       onLapseOf(inode, sinceNs == null ? host.time().nowNs() : sinceNs);
     }
@@ -126,10 +124,6 @@ public final class Lapses {
 
   private void onLapseOf(long inode, long sinceNs) {
     onLapse(name -> masters.inodeInRoot(name).orElse(inode) == inode, sinceNs);
-  }
-
-  private boolean keepsWork() {
-    return masters.catalogue(Catalogue::level) >= FeatureLevel.FOURTH;
   }
 
   private void onLapse(Predicate<String> files, long sinceNs) {

@@ -244,7 +244,7 @@ public final class Variants {
     return withTinySets();
   }
 
-  /** Files go on in segments of this size (P26), if the cluster begins at a level that has them. */
+  /** Files go on in segments of this size (P26). */
   public Variants withSegments(long bytes) {
     segmentBytes = bytes;
     return this;

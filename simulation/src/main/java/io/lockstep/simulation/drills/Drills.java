@@ -256,8 +256,7 @@ public final class Drills {
     String name = anySnapshot();
     TreeImage goal = readSnapshot(name);
     TreeImage before = readVolume();
-    boolean expires = masters.catalogue(Catalogue::level) >= FeatureLevel.SIXTH;
-    String undo = newSnapshot(expires ? name : "");
+    String undo = newSnapshot(name);
     orderRevert(name);
     stage.shake();
     run.awaitCopies();
@@ -270,7 +269,7 @@ public final class Drills {
     readVolume().requireSameAs(goal, "P16 after a revert");
     readSnapshot(name).requireSameAs(goal, "P16 the snapshot of a revert");
     readSnapshot(undo).requireSameAs(before, "P16 the last snapshot before a revert");
-    if (expires && run.chance().oneIn("a revert is undone", 2)) {
+    if (run.chance().oneIn("a revert is undone", 2)) {
       orderRevert(undo);
       run.awaitCopies();
       readVolume().requireSameAs(before, "P48 after a revert was undone");

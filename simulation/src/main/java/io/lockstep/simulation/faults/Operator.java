@@ -163,7 +163,6 @@ public final class Operator {
     };
   }
 
-  /** After an upgrade, this also lets older files go on in segments. */
   private ConfigureVolume.Builder anySegmentSize() {
     long bytes = cluster.segmentBytes() * (random.nextInt(4) == 0 ? 2 : 1);
     return ConfigureVolume.newBuilder()

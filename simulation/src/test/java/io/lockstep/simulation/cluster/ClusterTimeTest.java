@@ -6,7 +6,6 @@ import static io.lockstep.simulation.cluster.BehindCase.name;
 import static io.lockstep.wire.Convert.nanos;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.simulation.cluster.SizeCase.Program;
@@ -225,18 +224,6 @@ class ClusterTimeTest {
     long startNs = leaderNs();
     it.second.run(file -> file.set(new AttributeChange().mode(0600)));
     assertDatedSince(startNs, List.of(it.first.stat().getCtime(), it.second.stat().getCtime()));
-  }
-
-  @Test
-  void ctimeStaysInTheFutureWhileOlderMastersMayExecuteTheLog() {
-    start(1, Variants.production().withFirstLevel(FeatureLevel.THIRD));
-    leaveFileInTheFuture();
-    long startNs = leaderNs();
-    it.second.run(file -> file.append("a"));
-    Attributes shown = it.second.stat();
-    assertDatedSince(startNs, List.of(shown.getMtime()));
-    assertThat(nanos(shown.getCtime())).isGreaterThan(leaderNs());
-    assertThat(times(it.first.stat())).isEqualTo(times(shown));
   }
 
   @Test

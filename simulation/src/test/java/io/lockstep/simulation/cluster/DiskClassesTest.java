@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
@@ -21,7 +20,6 @@ import io.lockstep.wire.message.RetireDaemon;
 import io.lockstep.wire.message.StatFilesystem;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
@@ -29,37 +27,20 @@ import org.junit.jupiter.api.Test;
 class DiskClassesTest {
   private Cluster cluster;
 
-  private void on(int level, Runnable steps) {
-    cluster = new Cluster(1, 4, 1, Variants.production().withFirstLevel(level));
+  /** The first two disks are the SSDs, and the fullest. */
+  private void withClasses(Runnable steps) {
+    cluster = new Cluster(1, 4, 1, Variants.production());
     try {
       cluster.start(2);
+      for (int disk = 0; disk < 4; disk++) {
+        ok(assign(disk, disk < 2 ? "ssd" : "hdd"));
+        cluster.storages().get(disk).disk().foreignShare(disk < 2 ? 0.9 : 0);
+      }
+      pass(3);
       steps.run();
     } finally {
       cluster.close();
     }
-  }
-
-  /** The first two disks are the SSDs, and the fullest. */
-  private void withClasses(Runnable steps) {
-    on(
-        FeatureLevel.FOURTH,
-        () -> {
-          for (int disk = 0; disk < 4; disk++) {
-            ok(assign(disk, disk < 2 ? "ssd" : "hdd"));
-            cluster.storages().get(disk).disk().foreignShare(disk < 2 ? 0.9 : 0);
-          }
-          pass(3);
-          steps.run();
-        });
-  }
-
-  @Test
-  void classesNeedTheFourthLevel() {
-    on(
-        FeatureLevel.THIRD,
-        () ->
-            assertThat(List.of(assign(0, "ssd"), create("ssd", 1), choose("")))
-                .allMatch(request -> Replies.code(ask(request)) == ErrorCode.NOT_SUPPORTED));
   }
 
   @Test

@@ -3,13 +3,11 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.MissingSets;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.GiveUpSets;
-import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
@@ -17,8 +15,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * After a restore, both sets of a large file are given up. They return one by one, before or after
@@ -27,10 +23,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 class GivenUpSetTest {
   private static final int PIECES = 8;
 
-  @ParameterizedTest
-  @ValueSource(ints = {FeatureLevel.FIFTH, FeatureLevel.HIGHEST})
-  void fileThatWasUsedWithoutItsSegmentsStaysAsItWas(int level) {
-    try (Scene scene = new Scene(level)) {
+  @Test
+  void fileThatWasUsedWithoutItsSegmentsStaysAsItWas() {
+    try (Scene scene = new Scene()) {
       List<String> used = scene.useWithoutOther();
 
       scene.bringBack(scene.other);
@@ -39,35 +34,17 @@ class GivenUpSetTest {
     }
   }
 
-  /** Masters of release 0.5 execute the same log. */
-  @Test
-  void belowLevelSixAFileThatNobodyCouldUseGetsItsSegmentsBack() {
-    try (Scene scene = new Scene(FeatureLevel.FIFTH)) {
-      scene.bringBack(scene.other);
-      scene.bringBack(scene.ofFirstPiece);
-      assertThat(scene.pieces()).as("the file after both returns").isEqualTo(scene.written);
-
-      scene.restore(scene.backUp());
-      assertThat(scene.it.cluster.masters().volume().getFormerLossesList()).isEmpty();
-    }
-  }
-
   @Test
   void segmentsInTheSetOfTheFirstPieceReturnWithIt() {
-    try (Scene scene = new Scene(FeatureLevel.HIGHEST)) {
+    try (Scene scene = new Scene()) {
       assertThat(scene.useWithoutOther().subList(1, PIECES)).as("its own segments").contains("x");
     }
   }
 
-  /** At the lower level, the loss is accepted before an upgrade. */
-  @ParameterizedTest
-  @ValueSource(ints = {FeatureLevel.FIFTH, FeatureLevel.HIGHEST})
-  void laterRestoresBringNoOldBytesBack(int level) {
-    try (Scene scene = new Scene(level)) {
+  @Test
+  void laterRestoresBringNoOldBytesBack() {
+    try (Scene scene = new Scene()) {
       scene.useWithoutOther();
-      scene.order(
-          Request.newBuilder()
-              .setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.HIGHEST)));
       long gap = scene.pieces().indexOf(".") * (long) Limits.BLOCK_BYTES;
       scene.it.first.run(file -> file.write(gap, "y").fsync());
       List<String> used = scene.pieces();
@@ -83,7 +60,7 @@ class GivenUpSetTest {
 
   @Test
   void laterRestoreKeepsWhatTheSetHasGotSinceItsReturn() {
-    try (Scene scene = new Scene(FeatureLevel.HIGHEST)) {
+    try (Scene scene = new Scene()) {
       scene.useWithoutOther();
       Runnable backup = scene.backUp();
       scene.bringBack(scene.other);
@@ -96,7 +73,7 @@ class GivenUpSetTest {
 
   @Test
   void laterRestoreMayMeetTheSetsInAnotherOrder() {
-    try (Scene scene = new Scene(FeatureLevel.HIGHEST)) {
+    try (Scene scene = new Scene()) {
       Runnable backup = scene.backUp();
       List<String> used = scene.useWithoutOther();
 
@@ -111,7 +88,7 @@ class GivenUpSetTest {
 
   @Test
   void segmentThatIsAddedWhileItsSetReturnsKeepsItsWrite() {
-    try (Scene scene = new Scene(FeatureLevel.HIGHEST)) {
+    try (Scene scene = new Scene()) {
       long gap = scene.useWithoutOther().indexOf(".") * (long) Limits.BLOCK_BYTES;
       // So the returning set is the best place for a segment.
       scene.ofFirstPiece.disk().foreignShare(1);
@@ -145,18 +122,11 @@ class GivenUpSetTest {
 
   @Test
   void wrongVerdictsAreCaught() {
-    String away = "isStillAway(catalogue, fileSet)";
     assertThat(
-            Patch.of(MissingSets.class, away, "true")
-                .assertCaughtBy(() ->
-                    new GivenUpSetTest()
-                        .fileThatWasUsedWithoutItsSegmentsStaysAsItWas(FeatureLevel.FIFTH)))
+            Patch.of(MissingSets.class, "? fileSet == set", "? true")
+                .assertCaughtBy(
+                    () -> new GivenUpSetTest().fileThatWasUsedWithoutItsSegmentsStaysAsItWas()))
         .contains("the file after the return");
-    assertThat(
-            Patch.of(MissingSets.class, away, "false")
-                .assertCaughtBy(() ->
-                    new GivenUpSetTest().belowLevelSixAFileThatNobodyCouldUseGetsItsSegmentsBack()))
-        .contains("the file after both returns");
     assertThat(
             Patch.of(MissingSets.class, "? fileSet == set", "? false")
                 .assertCaughtBy(
@@ -170,8 +140,7 @@ class GivenUpSetTest {
         List.of("bounds.put(set, nextInode)", "bounds.put(loss.getSet(), loss.getBelowInode())")) {
       assertThat(
               Patch.of(MissingSets.class, forgotten, "{}")
-                  .assertCaughtBy(() ->
-                      new GivenUpSetTest().laterRestoresBringNoOldBytesBack(FeatureLevel.HIGHEST)))
+                  .assertCaughtBy(() -> new GivenUpSetTest().laterRestoresBringNoOldBytesBack()))
           .contains("the file after later restores");
     }
     assertThat(
@@ -193,10 +162,10 @@ class GivenUpSetTest {
     final StorageNode other;
     final List<String> written;
 
-    Scene(int level) {
+    Scene() {
       Variants variants = Variants.production().withTinySets().withSegments(Limits.BLOCK_BYTES);
       variants.withPeers((role, peers) -> delays.delaying(peers));
-      it = new SizeCase(1, 2, 1, variants.withFirstLevel(level));
+      it = new SizeCase(1, 2, 1, variants);
       // The backup knows both sets, but none of the file's later segments.
       grow();
       it.first.run(file -> file.truncate(1).fsync());

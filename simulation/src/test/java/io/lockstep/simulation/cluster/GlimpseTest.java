@@ -3,7 +3,6 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.AttributeChange;
@@ -96,13 +95,6 @@ class GlimpseTest extends SharingCase {
     startWriting();
     on(reader, () -> open(inode, OpenMode.READ_WRITE));
     append(handle);
-    assertShownSizeOutlivesWriter();
-  }
-
-  @Test
-  void olderLevelShowsOnlyLoggedSizes() {
-    variants = variants.withFirstLevel(FeatureLevel.FOURTH);
-    startWriting();
     assertShownSizeOutlivesWriter();
   }
 

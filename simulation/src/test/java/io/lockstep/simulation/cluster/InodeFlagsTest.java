@@ -5,7 +5,6 @@ import static io.lockstep.simulation.cluster.BehindCase.name;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.vfs.AttributeChange;
@@ -113,17 +112,6 @@ class InodeFlagsTest {
       scene.first.run(program -> program.append("b"));
       scene.deliver();
       assertThat(scene.first.stat().getFlags()).isZero();
-    }
-  }
-
-  @Test
-  void olderLevelStoresNoFlags() {
-    try (SizeCase scene =
-        new SizeCase(1, 1, Variants.production().withFirstLevel(FeatureLevel.THIRD))) {
-      scene.first.start(program -> program.append("a").set(flags(InodeFlags.IMMUTABLE)));
-      assertThat(scene.first.await()).isEqualTo(ErrorCode.NOT_SUPPORTED);
-      scene.second.run(program -> program.append("b"));
-      assertThat(scene.first.content()).isEqualTo("ab");
     }
   }
 

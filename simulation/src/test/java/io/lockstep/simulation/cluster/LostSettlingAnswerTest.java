@@ -3,14 +3,12 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Reply;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.api.Test;
 
 /** The master asks again soon if a member's answer to settling is lost (P1). */
 class LostSettlingAnswerTest {
@@ -22,16 +20,10 @@ class LostSettlingAnswerTest {
     it.close();
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {FeatureLevel.FIRST, FeatureLevel.HIGHEST})
-  void fileIsBackWithinTheDeadlineOfACall(int level) {
-    it =
-        new SizeCase(
-            1,
-            3,
-            Variants.production()
-                .withFirstLevel(level)
-                .withPeers((role, peers) -> losingOne(peers)));
+  @Test
+  void fileIsBackWithinTheDeadlineOfACall() {
+    it = new SizeCase(1, 3, Variants.production().withPeers((role, peers) -> losingOne(peers)));
+
     it.first.run(file -> file.append("synced").fsync());
     it.first.mount.host().crash();
     it.pass(12);

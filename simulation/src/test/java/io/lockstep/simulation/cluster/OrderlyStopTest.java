@@ -6,7 +6,6 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.SimDisk;
-import io.lockstep.storage.directory.OrderlyRuns;
 import org.junit.jupiter.api.Test;
 
 /** A set whose members have stopped in order loses nothing, and no other set says so (P3). */
@@ -194,18 +193,6 @@ class OrderlyStopTest {
   }
 
   @Test
-  void nothingNewIsStoredBelowTheFourthLevel() {
-    try (UnsyncedCase c =
-        new UnsyncedCase(1, Variants.production().withFirstLevel(FeatureLevel.THIRD))) {
-      c.stopAll();
-      assertThat(new OrderlyRuns(c.storage(0).disk().root()).read()).isEmpty();
-      c.startAll();
-      assertThat(c.fsync()).isEqualTo(ErrorCode.IO_ERROR);
-      c.assertReads("first");
-    }
-  }
-
-  @Test
   void stopWithoutASyncIsCaught() {
     Patch.of("io.lockstep.storage.server.disk.ObjectSyncs", "durable &= tryLastSync(object);", "")
         .assertCaughtBy(() -> new OrderlyStopTest().writeSurvivesOnTheOnlyReplica());
@@ -230,12 +217,6 @@ class OrderlyStopTest {
   void believingAnUnregisteredRunIsCaught() {
     Patch.of("io.lockstep.storage.server.StorageDaemon", "durable && registered", "durable")
         .assertCaughtBy(() -> new OrderlyStopTest().oldCopyDoesNotSpeakForTheTrueRun());
-  }
-
-  @Test
-  void ignoringTheLevelIsCaught() {
-    Patch.of("io.lockstep.storage.server.StorageDaemon", ">= FeatureLevel.FOURTH", "> 0")
-        .assertCaughtBy(() -> new OrderlyStopTest().nothingNewIsStoredBelowTheFourthLevel());
   }
 
   @Test

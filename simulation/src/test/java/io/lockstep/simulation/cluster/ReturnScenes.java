@@ -365,43 +365,44 @@ final class ReturnScenes extends ReturnStage {
   }
 
   void removedFileWasWritten() {
-    queueRemoval();
     long theirs = open(other, "a");
+    pass(6);
+    queueRemoval();
     run(other, () -> Applications.write(other, theirs, "newer"));
     mend();
     assertThat(exists(other, "a")).isTrue();
   }
 
-  /** A second open brings no lease, and nothing is written before the return. */
+  /** The other mount opens the inode, so no lookup notes the name. It writes nothing. */
   void removedFileWasOpenedToWrite() {
+    long inode = newClosedFile();
     queueRemoval();
-    run(
-        other,
-        () ->
-            other
-                .vfs()
-                .files()
-                .open(ROOT, other.vfs().lookup(root, name("a")).getInode(), OpenMode.READ));
-    open(other, "a");
+    run(other, () -> other.vfs().files().open(ROOT, inode, OpenMode.READ_WRITE));
     mend();
     assertThat(exists(other, "a")).isTrue();
   }
 
-  /** An open finds the name before the return, and asks for the file after it. */
+  /** An open has found the name before the outage, and asks for the file after the return. */
   void removalCameInsideAnOpen() {
+    long inode = newClosedFile();
+    // This descriptor keeps the inode when it has lost its name.
+    run(other, () -> other.vfs().files().open(ROOT, inode, OpenMode.READ));
+    pass(6);
     queueRemoval();
     ignored = Request::hasOpenInode;
-    var opening =
-        begin(
-            other,
-            () -> other.vfs().files().create(ROOT, root, name("a"), 0644, OpenMode.READ_WRITE));
+    var opening = begin(other, () -> other.vfs().files().open(ROOT, inode, OpenMode.READ_WRITE));
     pass(1);
     mend();
     assertThat(exists(other, "a")).isFalse();
     assertThat(opening).isNotDone();
     ignored = request -> false;
-    end(opening);
-    assertThat(exists(other, "a")).isTrue();
+    assertThat(succeeds(opening)).as("an open of the removed file").isFalse();
+  }
+
+  private long newClosedFile() {
+    long handle = open(away, "a");
+    run(away, () -> away.vfs().files().release(handle));
+    return end(begin(away, () -> away.vfs().lookup(root, name("a")))).getInode();
   }
 
   void neighbourOfARemovedFileWasWritten() {

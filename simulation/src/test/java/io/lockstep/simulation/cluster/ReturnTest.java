@@ -33,10 +33,10 @@ class ReturnTest {
     RESTORED(ReturnScenes::masterWasRestored),
     LOST_ANSWERS(ReturnScenes::answersWereLost),
     REPLACED(ReturnScenes::removedNameWasReplaced, FeatureLevel.SIXTH),
-    CHMOD(ReturnScenes::chmodCameAfterAWrite, FeatureLevel.FOURTH),
-    WRITTEN(ReturnScenes::removedFileWasWritten, FeatureLevel.FOURTH),
-    OPENED(ReturnScenes::removedFileWasOpenedToWrite, FeatureLevel.FOURTH),
-    OPENING(ReturnScenes::removalCameInsideAnOpen, FeatureLevel.FOURTH),
+    CHMOD(ReturnScenes::chmodCameAfterAWrite),
+    WRITTEN(ReturnScenes::removedFileWasWritten),
+    OPENED(ReturnScenes::removedFileWasOpenedToWrite),
+    OPENING(ReturnScenes::removalCameInsideAnOpen),
 
     NEIGHBOUR(ReturnScenes::neighbourOfARemovedFileWasWritten),
     SNAPSHOT(ReturnScenes::snapshotCameBetween);
@@ -161,20 +161,13 @@ class ReturnTest {
           Scene.CHMOD.catches(
               "hides a late chmod",
               "metadata.catalogue.DelegationOperations",
-              "ofReclaimer ||",
-              ""),
-          Scene.OPENED.catches(
-              "overlooks an open",
-              "metadata.server.names.Queries",
-              "-> afterNotes(work, this::open)",
-              "-> open(work)"),
+              "ofReclaimer = new",
+              "ofReclaimer = false && new"),
           Scene.OPENING.catches(
               "opens a removed file",
               "metadata.namespace.Orphans",
               "row.length > LATE_REMOVER",
               "false"),
-          Scene.OPENED.catches(
-              "hides an open", "fs.vfs.Opener", "contents.isWriter(inode)", "true"),
           Scene.WRITTEN.catches(
               "removes newer bytes",
               "metadata.catalogue.SeenNames",

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Range;
 import io.lockstep.core.Times;
 import io.lockstep.core.patch.Patch;
@@ -20,6 +19,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.posix.Layouts;
+import io.lockstep.wire.posix.SegmentTruncations;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -59,8 +59,6 @@ class SegmentRacesTest {
 
   private static Variants variants(SegmentMutant mutant) {
     return switch (mutant) {
-      // Later levels empty segments only when a file's list of cuts is long.
-      case DROPS_WITH_BYTES -> Variants.production().withFirstLevel(FeatureLevel.THIRD);
       // A hard mount keeps its lease, so its truncation is not late.
       case UNMARKED_LAYOUT, TAKES_OLD_TOKEN -> Variants.production().withCallTimeouts();
       default -> Variants.production();
@@ -201,15 +199,27 @@ class SegmentRacesTest {
   }
 
   private void restoreShowsNoDroppedSegmentInAHole() {
+    long start = cut(SegmentTruncations.SMALL_MAX) + START;
+    it.first.run(file -> file.truncate(start).fsync());
+    it.pass(4);
     long backup = it.cluster.masters().appliedIndex();
     writeAcross();
     it.order(
         Request.newBuilder()
             .setCreateSnapshot(CreateSnapshot.newBuilder().setVolume(Cluster.VOLUME).setName("s")));
     it.pass(2);
-    it.first.run(file -> file.truncate(START + 1).truncate(START + 6));
+    it.first.run(file -> file.truncate(start + 1).truncate(start + 6));
     it.restore(backup);
-    assertThat(it.second.content(START)).isEqualTo("a.....");
+    assertThat(it.second.content(start)).isEqualTo("a.....");
+  }
+
+  /** A mount empties segments itself only behind many cuts. Returns the size of the file. */
+  private long cut(int times) {
+    for (long piece = 1; piece <= times; piece++) {
+      long size = piece * SEGMENT;
+      it.first.run(file -> file.write(size, "x".repeat(9 * SEGMENT)).truncate(size));
+    }
+    return (long) times * SEGMENT;
   }
 
   private void lateTruncationIsFenced() {
@@ -423,19 +433,22 @@ class SegmentRacesTest {
   @Test
   void otherMountUsesTheFileWhileManySegmentsAreDropped() {
     run(
-        Variants.production().withFirstLevel(FeatureLevel.THIRD),
+        Variants.production(),
         () -> {
-          it.first.run(file -> file.append("x".repeat(40 * SEGMENT)).fsync());
+          long base = cut(SegmentTruncations.MAX);
+          long end = base + 40 * SEGMENT;
+          it.first.run(file -> file.append("x".repeat(40 * SEGMENT + START)).fsync());
           it.hold(request -> request.getSetAttributes().getLayout().getDropsCount() > 0);
-          it.first.start(file -> file.truncate(START + 1));
+          it.first.start(file -> file.truncate(base + START + 1));
           it.pass(1);
           it.holdNoMore();
-          it.second.start(file -> file.write(40 * SEGMENT, "!"));
+          it.second.start(file -> file.write(end, "!"));
           it.pass(0.1);
           it.deliver();
           assertThat(List.of(it.first.await(), it.second.await())).containsOnly(ErrorCode.OK);
-          it.second.run(file -> assertThat(file.read(SEGMENT, 39 * SEGMENT)).containsOnly(0));
-          assertThat(it.first.content(40 * SEGMENT)).isEqualTo("!");
+          it.second.run(
+              file -> assertThat(file.read(base + SEGMENT, 39 * SEGMENT)).containsOnly(0));
+          assertThat(it.first.content(end)).isEqualTo("!");
         });
   }
 

@@ -3,18 +3,16 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.coverage.RareBranch;
+import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
-import io.lockstep.metadata.namespace.VolumeInodes;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.FindSegments;
-import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.RevertSnapshot;
@@ -191,26 +189,30 @@ class SegmentedFileTest {
         assertThat(file.files().seek(file.handle(), 0, false)).isBetween(max - 8 * BLOCK, max - 2));
   }
 
-  @Test
-  void inodesOfTheFourthLevelAreIndexedAfterTheUpgrade() {
-    beginAnew(Variants.production().withFirstLevel(FeatureLevel.FOURTH));
-    it.first.run(file -> file.write(SEGMENT, "a").write(2 * SEGMENT, "b").fsync());
-    assertThat(it.cluster.masters().<Boolean>read(VolumeInodes::isComplete)).isFalse();
-    ask(Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.FIFTH)));
-    it.pass(3);
-    assertThat(it.cluster.masters().<Boolean>read(VolumeInodes::isComplete)).isTrue();
-  }
-
   private void beginAnew(Variants variants) {
     it.close();
     it = new SizeCase(1, 4, 1, variants.withSegments(SEGMENT));
     hearAllDisks();
   }
 
+  /** The patch saves the truncations that would fill the list. */
   @Test
-  void truncationAtTheThirdLevelThatMeetsAnAbsentSetLeavesAShortFileThatWorks() {
+  void truncationWithAFullListOfCutsThatMeetsAnAbsentSetLeavesAShortFileThatWorks() {
+    Patch.of(
+            "io.lockstep.replication.segments.Reshape", "earlier < SegmentTruncations.MAX", "false")
+        .run(() -> {
+          SegmentedFileTest test = new SegmentedFileTest();
+          try {
+            test.truncateBesideAnAbsentSet();
+          } finally {
+            test.close();
+          }
+        });
+  }
+
+  private void truncateBesideAnAbsentSet() {
     // A hard mount would wait for the set.
-    beginAnew(Variants.production().withCallTimeouts().withFirstLevel(FeatureLevel.THIRD));
+    beginAnew(Variants.production().withCallTimeouts());
     List<Segment> all = spread();
     StorageNode head = holder(it.first.stat().getSet());
     it.first.run(file -> file.truncate(10 * LARGE_SEGMENT));

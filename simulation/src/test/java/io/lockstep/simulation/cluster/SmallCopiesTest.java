@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.OpenMode;
@@ -58,16 +57,6 @@ class SmallCopiesTest {
       assertThat(revert).as("flushes of the revert").isLessThan(FILES * 3 / 10);
       assertThat(clone).as("flushes of the clone").isLessThan(FILES * 3 / 10);
       assertThat(scene.sent).noneMatch(call -> call.hasSettleObject() || call.hasCloneObject());
-    }
-  }
-
-  @Test
-  void fourthLevelCopiesInSteps() {
-    try (Scene scene = new Scene(Variants.production().withFirstLevel(FeatureLevel.FOURTH))) {
-      scene.saveOld();
-      scene.overwrite();
-      assertThat(scene.sent).noneMatch(Request::hasCopyObjects);
-      scene.assertKept();
     }
   }
 
