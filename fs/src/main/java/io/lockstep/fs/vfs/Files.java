@@ -6,7 +6,6 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Pool;
 import io.lockstep.core.Range;
-import io.lockstep.fs.behind.Backlog;
 import io.lockstep.fs.calls.Contents;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.calls.OperationLog;
@@ -25,8 +24,6 @@ import io.lockstep.wire.message.Durability;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.KeptHandle;
 import io.lockstep.wire.message.ProgramUses;
-import io.lockstep.wire.message.SetAttributes;
-import io.lockstep.wire.posix.Inodes;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashSet;
@@ -503,91 +500,6 @@ public final class Files {
         });
   }
 
-  /**
-   * Changes size or times, and returns the attributes after that.
-   *
-   * @param handle that the application uses, or {@link #NO_HANDLE} for a file that need not be open
-   */
-  Attributes setAttributes(Attributes of, SetAttributes change, long handle) throws Outcome {
-    if (change.hasSize()) {
-      checkEnd(0, change.getSize());
-    }
-    OperationLog.phase("content");
-    if (handle != NO_HANDLE) {
-      OpenFile file = handles.get(handle);
-      if (change.hasSize()) {
-        file.checkLocks();
-      }
-      return setAttributes(change, file.content(), file.descriptor());
-    }
-    contents.awaitRoom();
-    if (change.hasSize() && Inodes.isExecutable(of)) {
-      // Only an open finds out whether another mount runs the file.
-      OpenFile file = opener.open(change.getCaller(), of.getInode(), OpenMode.READ_WRITE);
-      try {
-        return setAttributes(change, file.content(), file.descriptor());
-      } finally {
-        opener.leave(file);
-      }
-    }
-    FileContent content = contents.open(of);
-    Descriptor descriptor = content.newDescriptor(false);
-    try {
-      return setAttributes(change, content, descriptor);
-    } finally {
-      content.close(descriptor);
-    }
-  }
-
-  private Attributes setAttributes(SetAttributes change, FileContent content, Descriptor descriptor)
-      throws Outcome {
-    Backlog earlier = master.backlog();
-    master.awaitChanges(true);
-    if (change.hasSize()) {
-      earlier.checkNoneDropped();
-    }
-    OperationLog.phase("content");
-    return content.setAttributes(change, descriptor);
-  }
-
-  /**
-   * Sets times without a message, at least the change time. That works only for times alone, and
-   * while this mount is writing the file. A truncation that repeats the last one sets only times.
-   */
-  boolean trySetTimes(Attributes of, SetAttributes times, long handle) throws Outcome {
-    if (times.hasSize() && handle != NO_HANDLE) {
-      handles.get(handle).checkLocks();
-    }
-    return tryHoldTimes(of, times, times.hasSize() && times.getSize() == of.getSize());
-  }
-
-  /** The same for the change time alone, and also before the first write to an empty file. */
-  boolean tryMarkChanged(Attributes of) throws Outcome {
-    return tryHoldTimes(of, SetAttributes.getDefaultInstance(), of.getSize() == 0);
-  }
-
-  /**
-   * @param beginsWriting whether to open the buffer for that, if this mount has the lease
-   */
-  private boolean tryHoldTimes(Attributes of, SetAttributes times, boolean beginsWriting)
-      throws Outcome {
-    if (!names.shortcuts().mayHold()) {
-      return false;
-    }
-    FileContent content = contents.open(of);
-    try {
-      if (names.shortcuts().tryHold(() -> content.trySetTimes(times))) {
-        return true;
-      }
-      if (beginsWriting) {
-        content.maybeBeginWriting();
-      }
-      return beginsWriting && names.shortcuts().tryHold(() -> content.trySetTimes(times));
-    } finally {
-      content.close(content.newDescriptor(false));
-    }
-  }
-
   /** Writes back what every open file holds and makes it durable. Begins no file too late. */
   void fsyncAll(long deadlineNs) {
     behind.awaitAllBriefly();
@@ -643,18 +555,13 @@ public final class Files {
     return contents.hasAccounts();
   }
 
-  /** After a chown, writes count for the new owner of the file. */
-  void onAttributesSet(Attributes after) {
-    contents.tryMoveAccounts(after);
-  }
-
   private void checkWritable() throws Outcome {
     if (readOnly) {
       throw new Outcome(ErrorCode.READ_ONLY, "mounted read-only");
     }
   }
 
-  private static void checkEnd(long offset, long length) throws Outcome {
+  static void checkEnd(long offset, long length) throws Outcome {
     if (length < 0
         || length > Limits.LARGE_FILE_BYTES_MAX
         || offset > Limits.LARGE_FILE_BYTES_MAX - length) {

@@ -64,6 +64,7 @@ public final class Vfs implements AutoCloseable {
   private final InodeAttributes inodes;
   private final OpenInodeCloser closer;
   private final Files files;
+  private final HolderAttributes holder;
   private final Directories directories;
   private final Names names;
   private final Lookups lookups;
@@ -121,6 +122,7 @@ public final class Vfs implements AutoCloseable {
     this.filesystemSync = new MountSync(behind, contents, options.root());
     Opener opener = new Opener(this.master, contents, lookups, names, changes, behind, openInodes);
     this.files = new Files(this.master, contents, names, behind, opener, openInodes, options);
+    this.holder = new HolderAttributes(this.master, contents, names, opener, files);
     this.lostAndFound = new LostAndFound(this.master, lookups, changes, opener, openInodes);
     this.held = new HeldInodes(this.master, openInodes);
     this.directories = new Directories(lookups, options);
@@ -499,7 +501,7 @@ public final class Vfs implements AutoCloseable {
   public Attributes setAttributes(Caller caller, long inode, long handle, AttributeChange change)
       throws Outcome {
     Attributes after = change(caller, inode, handle, change);
-    files.onAttributesSet(after);
+    holder.onAttributesSet(after);
     return after;
   }
 
@@ -512,7 +514,7 @@ public final class Vfs implements AutoCloseable {
         && names.queue() != null
         && change.changesOnlyCtime(known, caller)
         && inodes.isWriting(known)
-        && files.tryMarkChanged(known)) {
+        && holder.tryMarkChanged(known)) {
       return asked.showChanged(known, false);
     }
     SetAttributes.Builder set = change.message(inode).setCaller(caller);
@@ -540,12 +542,12 @@ public final class Vfs implements AutoCloseable {
     if (!rights.isOk()) {
       throw new Outcome(rights, "the file belongs to user " + now.getUid());
     }
-    if (files.trySetTimes(now, set, handle)) {
+    if (holder.trySetTimes(now, set, handle)) {
       return asked.showChanged(now, false);
     }
     NameChanges.Execution byContent =
         _ -> {
-          Attributes after = files.setAttributes(now, set, handle);
+          Attributes after = holder.setAttributes(now, set, handle);
           return new NameChanges.Result(NameChanges.replyWith(after), null);
         };
     Reply reply = changes.run(Request.newBuilder().setSetAttributes(set), byContent).reply();

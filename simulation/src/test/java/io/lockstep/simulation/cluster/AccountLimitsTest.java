@@ -129,7 +129,7 @@ class AccountLimitsTest {
   void writesCountForTheNewOwnerAtOnceAfterAChownOnTheirMount() {
     needs(
         "fs.vfs.Vfs",
-        "files.onAttributesSet(after);",
+        "holder.onAttributesSet(after);",
         "",
         it -> {
           it.set(bytes(LIMIT).setUser(BehindCase.USER.getUid()));
