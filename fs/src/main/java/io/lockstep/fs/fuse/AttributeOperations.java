@@ -60,14 +60,14 @@ final class AttributeOperations {
     long inode = frame.inode(request.node());
     boolean kills = request.setattrKillsPrivileges();
     if (kills) {
-      vfs.dropPrivileges(inode, request::lostBits);
+      vfs.privileges().drop(inode, request::lostBits);
     }
     Answer answer = set(t, kills ? Rights.NOBODY : CallerRights.ROOT, handle, change);
     // Below an overlay, the flag speaks of the mounter.
     if (!kills
         && request.lostBitsUnlessCapable(answer.attributes()) != 0
         && request.rights().isKnown()) {
-      vfs.dropPrivileges(inode, request::lostBits);
+      vfs.privileges().drop(inode, request::lostBits);
       answer = unchanged(t);
     }
     reply(t, answer);
@@ -81,7 +81,7 @@ final class AttributeOperations {
     FuseRequest request = t.memory();
     long inode = frame.inode(request.node());
     if (!isChown(request, inode)) {
-      vfs.dropPrivileges(inode, request::lostBitsUnlessCapable);
+      vfs.privileges().drop(inode, request::lostBitsUnlessCapable);
       reply(t, unchanged(t));
       return;
     }

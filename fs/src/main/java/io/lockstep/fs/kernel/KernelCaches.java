@@ -206,7 +206,7 @@ public final class KernelCaches {
       boolean dropPrivileges)
       throws Outcome {
     if (dropPrivileges) {
-      vfs.dropPrivileges(inode(node));
+      vfs.privileges().drop(inode(node));
     }
     Long size = change.newSize();
     // Earlier stores would move the chosen time when they arrive. The kernel writes none back

@@ -65,7 +65,7 @@ public final class KernelWrites {
     if (lost == null || !mode.truncate()) {
       return caches.open(thread, user, Caller.getDefaultInstance(), node, mode);
     }
-    vfs.dropPrivileges(caches.inode(node), lost);
+    vfs.privileges().drop(caches.inode(node), lost);
     return caches.open(thread, user, Rights.NOBODY, node, mode);
   }
 
@@ -97,7 +97,7 @@ public final class KernelWrites {
       throws Outcome {
     OpenFile file = vfs.files().get(write.handle());
     if (lost != null) {
-      vfs.dropPrivileges(file, lost);
+      vfs.privileges().drop(file, lost);
     }
     long offset = write.bytes().offset();
     if (!write.append() && !mayAppend) {
@@ -107,7 +107,7 @@ public final class KernelWrites {
           mayAppend ? storeAtKnownEnd(write, bytes, durability) : append(write, bytes, durability);
     }
     if (write.route() != Route.MAPPING) {
-      vfs.dropCapability(file);
+      vfs.privileges().dropCapability(file);
     }
     notes.onWritten();
     return offset;
@@ -147,11 +147,11 @@ public final class KernelWrites {
       throw new Outcome(ErrorCode.NOT_SUPPORTED, "fallocate mode " + mode);
     }
     OpenFile file = vfs.files().get(handle);
-    vfs.dropPrivileges(file, lost);
+    vfs.privileges().drop(file, lost);
     boolean keep = (mode & KEEP_SIZE) != 0;
     boolean punch = (mode & PUNCH_HOLE) != 0;
     caches.allocate(handle, offset, length, keep, punch, (mode & ZERO_RANGE) != 0);
     notes.onChanged(file.inode());
-    vfs.dropCapability(file);
+    vfs.privileges().dropCapability(file);
   }
 }

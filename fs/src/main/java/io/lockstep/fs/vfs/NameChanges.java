@@ -79,6 +79,17 @@ final class NameChanges {
     return complete(request, pending, _ -> new Result(master.mutate(request), null)).reply;
   }
 
+  /**
+   * Sends a change whose answer has attributes, and returns those as a program is to see them.
+   *
+   * @param asked the moment just before this call
+   */
+  Attributes sendAndShow(Request.Builder change, InodeAttributes.Moment asked) throws Outcome {
+    Reply reply = send(change);
+    return asked.showChanged(
+        reply.getAttributes().getAttributes(), reply.getNames().getHeldElsewhere());
+  }
+
   private static void checkNotSkipped(Request.Builder request, Backlog earlier) throws Outcome {
     if (request.hasCreateInode()) {
       CreateInode asked = request.getCreateInode();

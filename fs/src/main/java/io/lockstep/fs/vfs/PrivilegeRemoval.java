@@ -7,11 +7,12 @@ import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.Inodes;
 import io.lockstep.wire.posix.Rights;
 import java.util.function.ToIntFunction;
 
 /** Removes setuid, setgid and capabilities from files that are written. Immutable. */
-final class PrivilegeRemoval {
+public final class PrivilegeRemoval {
   private static final int TRIES_MAX = 8;
 
   private final Lookups lookups;
@@ -25,12 +26,44 @@ final class PrivilegeRemoval {
   }
 
   /**
+   * Removes setuid and setgid from a file, because a user who may not keep them writes to it.
+   * Setgid stays if the group may not execute the file.
+   */
+  public void drop(long inode) throws Outcome {
+    drop(inode, file -> Inodes.privileges(file.getMode()));
+  }
+
+  /** The same for the bits that {@code lost} gives. */
+  public void drop(long inode, ToIntFunction<Attributes> lost) throws Outcome {
+    dropSetId(lookups.attributes(inode), lost);
+  }
+
+  /**
+   * The same for an open file, and its capabilities. Sends no message if the lease of the file says
+   * that it has none.
+   */
+  public void drop(OpenFile file, ToIntFunction<Attributes> lost) throws Outcome {
+    if (file.content().mayHaveSetuid()) {
+      Attributes now = lookups.attributes(file.inode());
+      dropCapability(now);
+      dropSetId(now, lost);
+    }
+  }
+
+  /** Removes the capabilities of a file that was just written. Not even root's writes keep them. */
+  public void dropCapability(OpenFile file) throws Outcome {
+    if (file.content().hadCapability()) {
+      dropCapability(lookups.attributes(file.inode()));
+    }
+  }
+
+  /**
    * Clears bits in the name of a user who may do nothing else. So the master refuses a mode that
    * would undo another mount's chmod.
    *
    * @param lost gives the bits that a file loses
    */
-  void dropSetId(Attributes known, ToIntFunction<Attributes> lost) throws Outcome {
+  private void dropSetId(Attributes known, ToIntFunction<Attributes> lost) throws Outcome {
     Attributes file = known;
     for (int tries = 1; ; tries++) {
       int mode = file.getMode() & ~lost.applyAsInt(file);
@@ -54,7 +87,7 @@ final class PrivilegeRemoval {
     }
   }
 
-  void dropCapability(Attributes file) throws Outcome {
+  private void dropCapability(Attributes file) throws Outcome {
     if (!file.getCapability().isEmpty()) {
       send(file, SetAttributes.newBuilder().setCapability(ByteString.EMPTY));
     }

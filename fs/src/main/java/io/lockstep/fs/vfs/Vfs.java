@@ -30,20 +30,16 @@ import io.lockstep.wire.message.RenameEntry;
 import io.lockstep.wire.message.RenameEntryReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.SetXattr;
 import io.lockstep.wire.message.StatFilesystem;
 import io.lockstep.wire.message.StatFilesystemReply;
 import io.lockstep.wire.message.Walk;
-import io.lockstep.wire.posix.AttributeUpdate;
-import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +60,6 @@ public final class Vfs implements AutoCloseable {
   private final InodeAttributes inodes;
   private final OpenInodeCloser closer;
   private final Files files;
-  private final HolderAttributes holder;
   private final Directories directories;
   private final Names names;
   private final Lookups lookups;
@@ -77,6 +72,7 @@ public final class Vfs implements AutoCloseable {
   /** Reports losses on its own, because sync(2) comes this way, too, and ignores errors. */
   private final MountSync filesystemSync;
 
+  private final AttributeCalls attributeCalls;
   private final XattrCalls xattrs;
   private final PrivilegeRemoval privileges;
   private final AccessTimes accessTimes;
@@ -122,13 +118,13 @@ public final class Vfs implements AutoCloseable {
     this.filesystemSync = new MountSync(behind, contents, options.root());
     Opener opener = new Opener(this.master, contents, lookups, names, changes, behind, openInodes);
     this.files = new Files(this.master, contents, names, behind, opener, openInodes, options);
-    this.holder = new HolderAttributes(this.master, contents, names, opener, files);
+    HolderAttributes holder = new HolderAttributes(this.master, contents, names, opener, files);
+    this.attributeCalls = new AttributeCalls(lookups, names, changes, behind, holder);
     this.lostAndFound = new LostAndFound(this.master, lookups, changes, opener, openInodes);
     this.held = new HeldInodes(this.master, openInodes);
     this.directories = new Directories(lookups, options);
     this.xattrs =
-        new XattrCalls(
-            this.master, lookups, changes, contents, this::setAttributes, options.acls());
+        new XattrCalls(this.master, lookups, changes, contents, attributeCalls, options.acls());
     this.privileges = new PrivilegeRemoval(lookups, names, changes);
     this.locks = new Locks(fileLocks, files, this.master);
     this.cacheTimeouts = new KernelCacheTimeouts(names, lookups, threads);
@@ -166,6 +162,10 @@ public final class Vfs implements AutoCloseable {
 
   public Locks locks() {
     return locks;
+  }
+
+  public PrivilegeRemoval privileges() {
+    return privileges;
   }
 
   public KernelCacheTimeouts cacheTimeouts() {
@@ -472,21 +472,10 @@ public final class Vfs implements AutoCloseable {
             .setNewParent(newParent)
             .setNewName(newName)
             .setCaller(caller);
-    return sendAndShow(Request.newBuilder().setLinkInode(link));
+    return changes.sendAndShow(Request.newBuilder().setLinkInode(link), inodes.now());
   }
 
-  private Attributes sendAndShow(Request.Builder change) throws Outcome {
-    InodeAttributes.Moment asked = inodes.now();
-    Reply reply = changes.send(change);
-    return asked.showChanged(
-        reply.getAttributes().getAttributes(), reply.getNames().getHeldElsewhere());
-  }
-
-  /**
-   * chmod, chown, utimens and truncate, in one call. Size and times of a file belong to the holder
-   * of its lease, so they are changed through its content. So are setuid, setgid and capabilities,
-   * because the holder relies on their absence. The master changes everything else.
-   */
+  /** chmod, chown, utimens and truncate, in one call. */
   public Attributes setAttributes(Caller caller, long inode, AttributeChange change)
       throws Outcome {
     return setAttributes(caller, inode, Files.NO_HANDLE, change);
@@ -500,90 +489,8 @@ public final class Vfs implements AutoCloseable {
    */
   public Attributes setAttributes(Caller caller, long inode, long handle, AttributeChange change)
       throws Outcome {
-    Attributes after = change(caller, inode, handle, change);
-    holder.onAttributesSet(after);
-    return after;
-  }
-
-  private Attributes change(Caller caller, long inode, long handle, AttributeChange change)
-      throws Outcome {
     checkWritable(inode);
-    InodeAttributes.Moment asked = inodes.now();
-    Attributes known = names.attributes(inode);
-    if (known != null
-        && names.queue() != null
-        && change.changesOnlyCtime(known, caller)
-        && inodes.isWriting(known)
-        && holder.tryMarkChanged(known)) {
-      return asked.showChanged(known, false);
-    }
-    SetAttributes.Builder set = change.message(inode).setCaller(caller);
-    if (set.hasAtime()) {
-      names.reads().forget(inode);
-    }
-    if (change.belongsToHolder() || change.setsPrivileges(known)) {
-      Attributes now = attributes(inode);
-      if (now.getType() == FileType.REGULAR) {
-        return changeContent(asked, now, set.build(), handle);
-      }
-    }
-    Attributes answered =
-        set.hasSize() || set.hasFlags() ? null : behind.trySetAttributes(set.build());
-    return lookups.onSeen(
-        answered == null
-            ? sendAndShow(Request.newBuilder().setSetAttributes(set))
-            : asked.showChanged(answered, false));
-  }
-
-  private Attributes changeContent(
-      InodeAttributes.Moment asked, Attributes now, SetAttributes set, long handle) throws Outcome {
-    // The master does not see the times that the holder keeps.
-    ErrorCode rights = new AttributeUpdate(now.toBuilder(), set).checkRights();
-    if (!rights.isOk()) {
-      throw new Outcome(rights, "the file belongs to user " + now.getUid());
-    }
-    if (holder.trySetTimes(now, set, handle)) {
-      return asked.showChanged(now, false);
-    }
-    NameChanges.Execution byContent =
-        _ -> {
-          Attributes after = holder.setAttributes(now, set, handle);
-          return new NameChanges.Result(NameChanges.replyWith(after), null);
-        };
-    Reply reply = changes.run(Request.newBuilder().setSetAttributes(set), byContent).reply();
-    return reply.getAttributes().getAttributes();
-  }
-
-  /**
-   * Removes setuid and setgid from a file, because a user who may not keep them writes to it.
-   * Setgid stays if the group may not execute the file.
-   */
-  public void dropPrivileges(long inode) throws Outcome {
-    dropPrivileges(inode, file -> Inodes.privileges(file.getMode()));
-  }
-
-  /** The same for the bits that {@code lost} gives. */
-  public void dropPrivileges(long inode, ToIntFunction<Attributes> lost) throws Outcome {
-    privileges.dropSetId(attributes(inode), lost);
-  }
-
-  /**
-   * The same for an open file, and its capabilities. Sends no message if the lease of the file says
-   * that it has none.
-   */
-  public void dropPrivileges(OpenFile file, ToIntFunction<Attributes> lost) throws Outcome {
-    if (file.content().mayHaveSetuid()) {
-      Attributes now = attributes(file.inode());
-      privileges.dropCapability(now);
-      privileges.dropSetId(now, lost);
-    }
-  }
-
-  /** Removes the capabilities of a file that was just written. Not even root's writes keep them. */
-  public void dropCapability(OpenFile file) throws Outcome {
-    if (file.content().hadCapability()) {
-      privileges.dropCapability(attributes(file.inode()));
-    }
+    return attributeCalls.set(caller, inode, handle, change);
   }
 
   public void setXattr(

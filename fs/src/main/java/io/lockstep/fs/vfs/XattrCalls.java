@@ -32,16 +32,11 @@ final class XattrCalls {
   private static final ByteString SELINUX = ByteString.copyFromUtf8("security.selinux");
   private static final ByteString CREATED = ByteString.copyFromUtf8(SnapshotTree.CREATED_XATTR);
 
-  /** As {@code Vfs.setAttributes}. */
-  interface Setter {
-    void set(Caller caller, long inode, AttributeChange change) throws Outcome;
-  }
-
   private final MasterCalls master;
   private final Lookups lookups;
   private final NameChanges changes;
   private final Contents contents;
-  private final Setter attributes;
+  private final AttributeCalls attributes;
   private final boolean acls;
 
   XattrCalls(
@@ -49,7 +44,7 @@ final class XattrCalls {
       Lookups lookups,
       NameChanges changes,
       Contents contents,
-      Setter attributes,
+      AttributeCalls attributes,
       boolean acls) {
     this.master = master;
     this.lookups = lookups;
@@ -124,7 +119,11 @@ final class XattrCalls {
     } else if (asked.getCreate() && !value(asked.getInode(), inline).isEmpty()) {
       throw new Outcome(ErrorCode.EXISTS, "the extended attribute exists");
     }
-    attributes.set(asked.getCaller(), asked.getInode(), new AttributeChange().xattr(inline, value));
+    attributes.set(
+        asked.getCaller(),
+        asked.getInode(),
+        Files.NO_HANDLE,
+        new AttributeChange().xattr(inline, value));
   }
 
   void remove(Caller caller, long inode, ByteString name) throws Outcome {
@@ -140,7 +139,8 @@ final class XattrCalls {
     if (inline == InlineXattr.CAPABILITY) {
       present(value(inode, inline));
     }
-    attributes.set(caller, inode, new AttributeChange().xattr(inline, ByteString.EMPTY));
+    attributes.set(
+        caller, inode, Files.NO_HANDLE, new AttributeChange().xattr(inline, ByteString.EMPTY));
   }
 
   /** Returns null for a name that the master keeps apart from the attributes. */

@@ -128,7 +128,7 @@ class AccountLimitsTest {
   @Test
   void writesCountForTheNewOwnerAtOnceAfterAChownOnTheirMount() {
     needs(
-        "fs.vfs.Vfs",
+        "fs.vfs.AttributeCalls",
         "holder.onAttributesSet(after);",
         "",
         it -> {

@@ -52,7 +52,9 @@ class ChmodTimeTest {
   @Test
   void withNamesSyncEvenTheCtimeOfAChmodOutlivesItsMount() {
     dieAfterAChmodToTheSameMode();
-    Patch bug = Patch.of("io.lockstep.fs.vfs.Vfs", "names.queue() != null && change.", "change.");
+    Patch bug =
+        Patch.of(
+            "io.lockstep.fs.vfs.AttributeCalls", "names.queue() != null && change.", "change.");
     assertThat(bug.assertCaughtBy(ChmodTimeTest::dieAfterAChmodToTheSameMode))
         .contains("the ctime on the other mount");
   }

@@ -56,7 +56,7 @@ class OwnAttributesTest {
   @Test
   void chownOfANewFileToItsOwnerMovesItsCtimeWithoutTheMaster() {
     chownANewFile();
-    Patch.of("io.lockstep.fs.vfs.Vfs", "holder.tryMarkChanged(known)", "false")
+    Patch.of("io.lockstep.fs.vfs.AttributeCalls", "holder.tryMarkChanged(known)", "false")
         .assertCaughtBy(OwnAttributesTest::chownANewFile);
   }
 

@@ -1,0 +1,98 @@
+package io.lockstep.fs.vfs;
+
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.posix.AttributeUpdate;
+
+/**
+ * Decides who makes a change of attributes. Size and times of a file belong to the holder of its
+ * lease, so they are changed through its content. So are setuid, setgid and capabilities, because
+ * the holder relies on their absence. The master changes everything else. Immutable.
+ */
+final class AttributeCalls {
+  private final Lookups lookups;
+  private final InodeAttributes inodes;
+  private final Names names;
+  private final NameChanges changes;
+  private final WriteBehind behind;
+  private final HolderAttributes holder;
+
+  AttributeCalls(
+      Lookups lookups,
+      Names names,
+      NameChanges changes,
+      WriteBehind behind,
+      HolderAttributes holder) {
+    this.lookups = lookups;
+    this.inodes = lookups.inodes();
+    this.names = names;
+    this.changes = changes;
+    this.behind = behind;
+    this.holder = holder;
+  }
+
+  /**
+   * Returns the attributes after the change. The caller has checked that the inode is writable.
+   *
+   * @param handle of this inode, or {@link Files#NO_HANDLE}
+   */
+  Attributes set(Caller caller, long inode, long handle, AttributeChange change) throws Outcome {
+    Attributes after = change(caller, inode, handle, change);
+    holder.onAttributesSet(after);
+    return after;
+  }
+
+  private Attributes change(Caller caller, long inode, long handle, AttributeChange change)
+      throws Outcome {
+    InodeAttributes.Moment asked = inodes.now();
+    Attributes known = names.attributes(inode);
+    if (known != null
+        && names.queue() != null
+        && change.changesOnlyCtime(known, caller)
+        && inodes.isWriting(known)
+        && holder.tryMarkChanged(known)) {
+      return asked.showChanged(known, false);
+    }
+    SetAttributes.Builder set = change.message(inode).setCaller(caller);
+    if (set.hasAtime()) {
+      names.reads().forget(inode);
+    }
+    if (change.belongsToHolder() || change.setsPrivileges(known)) {
+      Attributes now = lookups.attributes(inode);
+      if (now.getType() == FileType.REGULAR) {
+        return changeContent(asked, now, set.build(), handle);
+      }
+    }
+    Attributes answered =
+        set.hasSize() || set.hasFlags() ? null : behind.trySetAttributes(set.build());
+    return lookups.onSeen(
+        answered == null
+            ? changes.sendAndShow(Request.newBuilder().setSetAttributes(set), inodes.now())
+            : asked.showChanged(answered, false));
+  }
+
+  private Attributes changeContent(
+      InodeAttributes.Moment asked, Attributes now, SetAttributes set, long handle) throws Outcome {
+    // The master does not see the times that the holder keeps.
+    ErrorCode rights = new AttributeUpdate(now.toBuilder(), set).checkRights();
+    if (!rights.isOk()) {
+      throw new Outcome(rights, "the file belongs to user " + now.getUid());
+    }
+    if (holder.trySetTimes(now, set, handle)) {
+      return asked.showChanged(now, false);
+    }
+    NameChanges.Execution byContent =
+        _ -> {
+          Attributes after = holder.setAttributes(now, set, handle);
+          return new NameChanges.Result(NameChanges.replyWith(after), null);
+        };
+    Reply reply = changes.run(Request.newBuilder().setSetAttributes(set), byContent).reply();
+    return reply.getAttributes().getAttributes();
+  }
+}
