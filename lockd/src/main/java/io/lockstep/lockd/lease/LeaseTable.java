@@ -2,7 +2,6 @@ package io.lockstep.lockd.lease;
 
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.RetryPause;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.wire.message.LeaseMode;
@@ -55,15 +54,14 @@ public final class LeaseTable {
   /** Sessions that ended in this term, oldest first. A dropped one is unknown, not open. */
   private final Set<Long> endedSessions = new LinkedHashSet<>();
 
-  private boolean sweepWanted;
-  private Token sweepSeal;
-  private RetryPause sweepRepeat;
+  private final OrphanSweep sweep;
 
   /**
    * @param rules tests and reproductions use other decisions than production
    */
   public LeaseTable(LeaseLimits limits, LeaseRules rules) {
     this.book = new LeaseLedger(rules, limits);
+    this.sweep = new OrphanSweep(book, inodes.values(), restless);
   }
 
   /** Sets for which sessions the grace period goes on after its time, until they report or end. */
@@ -256,7 +254,7 @@ public final class LeaseTable {
     book.forgetEndsOf(session);
     if (!clean) {
       // Leases that it released clean may have left dirty marks that only it would have cleared.
-      sweepWanted = true;
+      sweep.request();
     }
     return finish(nowNs);
   }
@@ -299,13 +297,9 @@ public final class LeaseTable {
   public List<LeaseEffect> onOrphansSettled(
       Token seal, boolean done, Set<Long> unswept, long nowNs) {
     requireStarted();
-    if (seal.equals(sweepSeal)) {
-      sweepSeal = null;
-      if (!done) {
-        sweepWanted = true;
-      } else {
-        onSwept(unswept, nowNs);
-      }
+    boolean first = phase == TermPhase.SWEEPING;
+    if (sweep.onAnswer(seal, done, unswept, first) && first) {
+      serve(nowNs);
     }
     return finish(nowNs);
   }
@@ -367,23 +361,6 @@ public final class LeaseTable {
   public boolean isInUse(long inode) {
     InodeLeases leases = inodes.get(inode);
     return leases != null && leases.isInUse();
-  }
-
-  private void onSwept(Set<Long> unswept, long nowNs) {
-    if (phase == TermPhase.SWEEPING) {
-      book.setUnswept(unswept);
-      serve(nowNs);
-    } else {
-      // A set that went away later has left nothing that this term does not know of.
-      Set<Long> still = new LinkedHashSet<>(book.unswept());
-      still.retainAll(unswept);
-      book.setUnswept(still);
-    }
-    if (book.unswept().isEmpty()) {
-      sweepRepeat = null;
-    } else {
-      sweepWanted = true;
-    }
   }
 
   /**
@@ -594,9 +571,11 @@ public final class LeaseTable {
     if (phase == TermPhase.GRACE && isGraceOver(nowNs)) {
       become(TermPhase.SWEEPING, untold.isEmpty() ? "all sessions have told" : "grace is over");
       untold.clear();
-      sweepWanted = true;
+      sweep.request();
     }
-    maybeSweep(nowNs);
+    if (phase == TermPhase.SWEEPING || phase == TermPhase.SERVING) {
+      sweep.maybeBegin(nowNs);
+    }
     maybeAnswerFreeze(nowNs);
     return book.takeEffects();
   }
@@ -606,45 +585,9 @@ public final class LeaseTable {
         || (nowNs - graceEndNs >= 0 && untold.stream().filter(awaited::test).count() == 0);
   }
 
-  /** Starts a sweep if one is due, but lets settles that have just begun finish first. */
-  private void maybeSweep(long nowNs) {
-    boolean allowed = phase == TermPhase.SWEEPING || phase == TermPhase.SERVING;
-    if (!allowed || !sweepWanted || sweepSeal != null) {
-      return;
-    }
-    for (InodeLeases leases : restless) {
-      if (leases.isSettlingFirst(nowNs)) {
-        return;
-      }
-    }
-    if (sweepRepeat == null) {
-      sweepRepeat =
-          RetryPause.begun(book.limits.settlePauseNs(), book.limits.settlePauseMaxNs(), nowNs);
-    } else if (!sweepRepeat.tryRepeat(nowNs)) {
-      return;
-    }
-    sweepWanted = false;
-    List<LeaseEffect.Covered> covered = covered();
-    sweepSeal = book.nextToken();
-    book.emit(new LeaseEffect.AskSettleOrphans(covered, sweepSeal));
-  }
-
   /** No token so far is newer than this one, and all later ones are. */
   public Token newestToken() {
     return book.newestToken();
-  }
-
-  private List<LeaseEffect.Covered> covered() {
-    List<LeaseEffect.Covered> covered = new ArrayList<>();
-    for (InodeLeases leases : inodes.values()) {
-      if (leases.state() == InodeLeases.State.EXCLUSIVE) {
-        Token token = leases.holders().iterator().next().token;
-        covered.add(new LeaseEffect.Covered(leases.inode(), token));
-      } else if (leases.state() == InodeLeases.State.SETTLING) {
-        covered.add(new LeaseEffect.Covered(leases.inode(), leases.settleToken()));
-      }
-    }
-    return List.copyOf(covered);
   }
 
   private void serve(long nowNs) {
