@@ -42,14 +42,10 @@ public final class LeaseTable {
   private final Set<Long> condemned = new LinkedHashSet<>();
   private final ArrayDeque<GraceAsker> graceAskers = new ArrayDeque<>();
   private TermPhase phase = TermPhase.STARTING;
-  private long graceEndNs;
-  private LongPredicate awaited = _ -> false;
+  private final GracePeriod grace = new GracePeriod();
 
   /** Sessions that are open: they may hold and request leases. */
   private final Set<Long> openSessions = new LinkedHashSet<>();
-
-  /** Sessions that were open when the term began and have not reported all their leases yet. */
-  private final Set<Long> untold = new LinkedHashSet<>();
 
   /** Sessions that ended in this term, oldest first. A dropped one is unknown, not open. */
   private final Set<Long> endedSessions = new LinkedHashSet<>();
@@ -66,7 +62,7 @@ public final class LeaseTable {
 
   /** Sets for which sessions the grace period goes on after its time, until they report or end. */
   public void awaitReports(LongPredicate sessions) {
-    awaited = sessions;
+    grace.awaitReports(sessions);
   }
 
   public TermPhase phase() {
@@ -105,8 +101,7 @@ public final class LeaseTable {
   public List<LeaseEffect> onStarted(long term, Collection<Long> sessions, long nowNs) {
     book.begin(term);
     openSessions.addAll(sessions);
-    untold.addAll(sessions);
-    graceEndNs = nowNs + book.limits.graceNs();
+    grace.begin(sessions, nowNs + book.limits.graceNs());
     become(TermPhase.GRACE, "term " + term);
     return finish(nowNs);
   }
@@ -191,7 +186,7 @@ public final class LeaseTable {
       long session, List<ReclaimedLease> items, boolean last, long nowNs) {
     requireStarted();
     List<Long> refused = new ArrayList<>();
-    boolean inTime = phase == TermPhase.GRACE && untold.contains(session);
+    boolean inTime = phase == TermPhase.GRACE && grace.expects(session);
     for (ReclaimedLease item : items) {
       if (!isRefused(session)) {
         on(item.inode(), leases -> onReclaim(leases, session, item, inTime, refused, nowNs));
@@ -200,7 +195,7 @@ public final class LeaseTable {
       }
     }
     if (last) {
-      untold.remove(session);
+      grace.forget(session);
     }
     book.emit(new LeaseEffect.AnswerReclaim(session, List.copyOf(refused)));
     return finish(nowNs);
@@ -242,7 +237,7 @@ public final class LeaseTable {
   public List<LeaseEffect> onSessionEnded(long session, boolean clean, long nowNs) {
     requireStarted();
     openSessions.remove(session);
-    untold.remove(session);
+    grace.forget(session);
     endedSessions.add(session);
     if (endedSessions.size() > book.limits.endedMax()) {
       endedSessions.remove(endedSessions.iterator().next());
@@ -568,9 +563,8 @@ public final class LeaseTable {
 
   /** Ends every transition: checks whether the grace period is over and whether a sweep is due. */
   private List<LeaseEffect> finish(long nowNs) {
-    if (phase == TermPhase.GRACE && isGraceOver(nowNs)) {
-      become(TermPhase.SWEEPING, untold.isEmpty() ? "all sessions have told" : "grace is over");
-      untold.clear();
+    if (phase == TermPhase.GRACE && grace.tryEnd(nowNs)) {
+      become(TermPhase.SWEEPING, "grace is over");
       sweep.request();
     }
     if (phase == TermPhase.SWEEPING || phase == TermPhase.SERVING) {
@@ -578,11 +572,6 @@ public final class LeaseTable {
     }
     maybeAnswerFreeze(nowNs);
     return book.takeEffects();
-  }
-
-  private boolean isGraceOver(long nowNs) {
-    return untold.isEmpty()
-        || (nowNs - graceEndNs >= 0 && untold.stream().filter(awaited::test).count() == 0);
   }
 
   /** No token so far is newer than this one, and all later ones are. */

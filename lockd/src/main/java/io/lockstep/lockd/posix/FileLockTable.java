@@ -3,6 +3,7 @@ package io.lockstep.lockd.posix;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.LockedRanges.Piece;
 import io.lockstep.core.Shares;
+import io.lockstep.lockd.lease.GracePeriod;
 import io.lockstep.lockd.posix.FileLockEffect.Answer;
 import io.lockstep.lockd.posix.FileLockEffect.Tell;
 import io.lockstep.lockd.posix.InodeLocks.Wait;
@@ -12,7 +13,6 @@ import io.lockstep.lockd.posix.LockRequest.Kind;
 import io.lockstep.lockd.posix.LockRequest.Place;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -64,13 +64,10 @@ public final class FileLockTable {
   /** Places where a holder may be closing its file. */
   private final Set<Place> closing = new LinkedHashSet<>();
 
-  /** Sessions from before this term that have not reported all their locks yet. */
-  private final Set<Long> untold = new HashSet<>();
+  private final GracePeriod grace = new GracePeriod();
 
   private List<FileLockEffect> effects = new ArrayList<>();
   private boolean granting;
-  private long graceEndNs;
-  private LongPredicate awaited = _ -> false;
   private int locks;
 
   public FileLockTable(FileLockLimits limits) {
@@ -85,15 +82,14 @@ public final class FileLockTable {
    * @param sessions those that may hold locks of an earlier lockd
    */
   public List<FileLockEffect> onStarted(Collection<Long> sessions, long nowNs) {
-    untold.addAll(sessions);
+    grace.begin(sessions, nowNs + limits.graceNs());
     uses.onStarted(sessions);
-    graceEndNs = nowNs + limits.graceNs();
     return finish(nowNs);
   }
 
   /** Sets for which sessions the grace period goes on after its time, until they report or end. */
   public void awaitReports(LongPredicate sessions) {
-    awaited = sessions;
+    grace.awaitReports(sessions);
   }
 
   // ---- what sessions ask
@@ -251,7 +247,7 @@ public final class FileLockTable {
     ErrorCode before = operations.answered(session, operation, answeredBelow);
     if (before != null) {
       effects.add(new Answer(session, operation, before, false));
-    } else if (untold.contains(session)) {
+    } else if (grace.expects(session)) {
       effects.add(new Answer(session, operation, ErrorCode.IN_GRACE, false));
     } else {
       Wait wait = waits.findInSession(session, operation);
@@ -317,7 +313,7 @@ public final class FileLockTable {
   }
 
   private boolean owesReport(long session) {
-    return untold.contains(session) || predecessors.await(session);
+    return grace.expects(session) || predecessors.await(session);
   }
 
   // ---- delegations
@@ -384,7 +380,7 @@ public final class FileLockTable {
    */
   public List<LockRequest> onReclaim(
       long session, List<LockRequest> told, boolean last, long nowNs) {
-    return reclaim(session, told, last, _ -> untold.contains(session), nowNs);
+    return reclaim(session, told, last, _ -> grace.expects(session), nowNs);
   }
 
   /**
@@ -435,7 +431,7 @@ public final class FileLockTable {
       forgetIfEmpty(item.place());
     }
     if (last) {
-      untold.remove(session);
+      grace.forget(session);
       uses.onReported(session);
       predecessors.take(session).forEach(former -> takeAway(former, false));
     }
@@ -453,9 +449,7 @@ public final class FileLockTable {
 
   /** The session has ended, but its locks stay until the successor has reported, or ends (P17). */
   public List<FileLockEffect> onSessionReplaced(long session, long successor, long nowNs) {
-    if (untold.contains(session)) {
-      untold.add(successor);
-    }
+    grace.onReplaced(session, successor);
     forgetRequests(session);
     boolean holdsLocks = places.values().stream().anyMatch(there -> there.isHeldBy(session));
     predecessors.onReplaced(session, successor, holdsLocks);
@@ -463,7 +457,7 @@ public final class FileLockTable {
   }
 
   private void forgetRequests(long session) {
-    untold.remove(session);
+    grace.forget(session);
     waits.all().stream().filter(wait -> wait.request.session() == session).forEach(this::leave);
     operations.forget(session);
     delegations.forget(session);
@@ -530,18 +524,12 @@ public final class FileLockTable {
   }
 
   private List<FileLockEffect> finish(long nowNs) {
-    if (!granting && isGraceOver(nowNs)) {
+    if (!granting && grace.tryEnd(nowNs)) {
       granting = true;
-      untold.clear();
     }
     List<FileLockEffect> taken = effects;
     effects = new ArrayList<>();
     return taken;
-  }
-
-  private boolean isGraceOver(long nowNs) {
-    return untold.isEmpty()
-        || (nowNs - graceEndNs >= 0 && untold.stream().filter(awaited::test).count() == 0);
   }
 
   // ---- waiting
