@@ -56,7 +56,7 @@ public final class ImplicitSyncs {
     OpenContent open = opened.open(file);
     try {
       InodeContent content = table.content(inode);
-      content.trySyncAmong(shared);
+      content.syncs().trySyncAmong(shared);
       if (state(inode) != SyncState.SYNCED) {
         content.syncBytes();
       }

@@ -12,21 +12,18 @@ import io.lockstep.replication.leases.EagerLockHooks;
 import io.lockstep.replication.losses.LossRecord;
 import io.lockstep.replication.pages.LateStores;
 import io.lockstep.replication.pages.ReadGate;
-import io.lockstep.replication.pages.WritesUnderWay;
 import io.lockstep.replication.reads.FileReads;
 import io.lockstep.replication.reads.ReceivedBytes;
 import io.lockstep.replication.segments.Piece;
 import io.lockstep.replication.segments.SegmentedFile;
 import io.lockstep.replication.session.Counters;
 import io.lockstep.replication.session.MountSession;
-import io.lockstep.replication.session.UncancelledWork;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.replication.writes.DirectWrite;
 import io.lockstep.replication.writes.FileWrites;
 import io.lockstep.replication.writes.Losses;
 import io.lockstep.replication.writes.Scope;
 import io.lockstep.replication.writes.SetTimes;
-import io.lockstep.replication.writes.SharedSyncs;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Attributes;
@@ -39,22 +36,16 @@ import io.lockstep.wire.posix.Inodes;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One file as its descriptors and the kernel see it: reports losses, and keeps track of pages.
- * {@link SegmentedFile} passes each call on to the objects that it concerns. Immutable.
+ * Writes go through {@link InodeWrites}, and syncs through {@link InodeSyncs}. {@link
+ * SegmentedFile} passes each call on to the objects that it concerns. Immutable.
  */
 final class InodeContent implements FileContent {
   private static final int NANOS = 1_000_000_000;
-  private static final int SYNC_TRIES_MAX = 100;
-
-  /** Longer than {@code KernelPages} tries. */
-  private static final long DROP_NS = TimeUnit.SECONDS.toNanos(2);
-
-  private static final long RENEWAL_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final MountSession session;
   private final FileWrites file;
@@ -63,7 +54,8 @@ final class InodeContent implements FileContent {
   private final SegmentedFile pieces;
   private final EagerLockHooks hooks;
   private final Runnable onClose;
-  private final UncancelledWork syncs;
+  private final InodeWrites writes;
+  private final InodeSyncs syncs;
 
   InodeContent(ObjectContent head, Piece.Table segments, EagerLockHooks hooks, Runnable onClose) {
     this.head = head;
@@ -73,7 +65,8 @@ final class InodeContent implements FileContent {
     this.reads = head.reads();
     this.hooks = hooks;
     this.onClose = onClose;
-    this.syncs = new UncancelledWork(session);
+    this.writes = new InodeWrites(head, pieces, hooks);
+    this.syncs = new InodeSyncs(file, pieces);
   }
 
   ObjectContent object() {
@@ -98,6 +91,10 @@ final class InodeContent implements FileContent {
 
   SegmentedFile pieces() {
     return pieces;
+  }
+
+  InodeSyncs syncs() {
+    return syncs;
   }
 
   FileReads reads() {
@@ -274,117 +271,17 @@ final class InodeContent implements FileContent {
     if (descriptor.takeLossBeforeWrite(loss.count(), offset)) {
       throw lost(loss.code());
     }
-    file.pages().countUse();
-    file.shared().closed().onGrowing(file.buffer().inode());
-    if (offset > Limits.LARGE_FILE_BYTES_MAX - source.remaining()) {
-      throw new Outcome(ErrorCode.FILE_TOO_BIG, "");
-    }
-
-    // Appends bypass the kernel's pages, or have announced theirs.
-    WritesUnderWay.Write underWay =
-        offset < 0 ? null : file.pages().writes().begin(offset, source.remaining());
-    try {
-      if (mapped) {
-        return writeAll(offset, source, durability, /* charged= */ true, mapped, begun);
-      }
-      awaitRenewal(offset, source.remaining());
-      boolean inHead = pieces.fitsHead(offset, source.remaining());
-      Piece.Charge charge = inHead ? head.charge(offset, source.remaining()) : Piece.Charge.NONE;
-      try {
-        return writeAll(offset, source, durability, inHead, mapped, begun);
-      } finally {
-        charge.end();
-      }
-    } finally {
-      if (underWay != null) {
-        file.pages().writes().end(underWay);
-      }
-    }
-  }
-
-  /** Waits while the leases are about to end. If they do end, the write asks for a new one. */
-  private void awaitRenewal(long offset, int length) throws Outcome {
-    if (!isLeaseEnding()) {
-      return;
-    }
-    CompletableFuture<Void> decided = new CompletableFuture<>();
-    head.addWaitingWrite(decided, offset, length);
-    try {
-      completeAtRenewal(decided);
-      session.waits().awaitCluster(decided, session.operationLeftNs());
-      if (session.waits().isGivenUp()) {
-        throw new Outcome(ErrorCode.TIMED_OUT, "the call was given up");
-      }
-    } finally {
-      decided.complete(null);
-      file.pages().countUse();
-      file.pages().waiters().remove(decided);
-    }
-  }
-
-  private void completeAtRenewal(CompletableFuture<Void> decided) {
-    if (isLeaseEnding() && !decided.isDone()) {
-      session.schedule(RENEWAL_POLL_NS, () -> completeAtRenewal(decided));
-    } else {
-      decided.complete(null);
-    }
-  }
-
-  private boolean isLeaseEnding() {
-    return hooks.coherence().holdsWriteBack(session.leaseLeftNs(), session.times());
-  }
-
-  private long writeAll(
-      long at,
-      ByteBuffer source,
-      Durability durability,
-      boolean charged,
-      boolean mapped,
-      Descriptor.Begun begun)
-      throws Outcome {
-    Descriptor descriptor = begun.descriptor();
-
-    long offset = at;
-    long first = -1;
-    do {
-      ByteBuffer part =
-          source.slice().limit(Math.min(source.remaining(), Limits.PAYLOAD_BYTES_MAX));
-      int length = part.remaining();
-      // The later parts of an append follow its first one. If another writer appends meanwhile,
-      // they are not at the end of the file. One part is always whole.
-      long put = pieces.write(offset, part, durability, charged, mapped, begun);
-      first = first < 0 ? put : first;
-      offset = put + length;
-      descriptor.wrote(offset, length);
-      source.position(source.position() + length);
-    } while (source.hasRemaining());
-    return first;
+    return writes.write(offset, source, durability, begun, mapped);
   }
 
   @Override
   public long dropPages(Range written) {
-    CompletableFuture<Void> dropped = new CompletableFuture<>();
-    file.pages().waiters().addWrite(dropped, written);
-    try {
-      session.run(() -> file.pages().dropMeanwhile(() -> dropped.complete(null)));
-      // The bytes are written, so the request must not fail, whatever its deadline.
-      session.waits().await(dropped, DROP_NS);
-    } finally {
-      file.pages().waiters().remove(dropped);
-    }
-    return pieces.size();
+    return writes.dropPages(written);
   }
 
   @Override
   public Runnable beginPagedAppend(Range pages) {
-    WritesUnderWay.Write underWay =
-        file.pages().writes().begin(pages.offset(), pages.end() - pages.offset());
-    file.pages().waiters().addWrite(underWay, pages);
-    return () -> {
-      file.pages().countUse();
-      file.pages().waiters().remove(underWay);
-      file.pages().writes().end(underWay);
-    };
+    return writes.beginPagedAppend(pages);
   }
 
   @Override
@@ -579,7 +476,7 @@ final class InodeContent implements FileContent {
   @Override
   public void fsync(Descriptor descriptor, boolean times) throws Outcome {
     descriptor.expectedSync().onSync(times);
-    ErrorCode code = sync(times, /* ofOthers= */ true);
+    ErrorCode code = syncs.sync(times, /* ofOthers= */ true);
     LossRecord record = session.lostWrites().end(inode());
     Losses.Loss loss = file.losses().soFar();
     if (descriptor.takeLossAtFsync(loss.count()) || record != null) {
@@ -590,7 +487,7 @@ final class InodeContent implements FileContent {
 
   @Override
   public void syncOwn(Descriptor descriptor) throws Outcome {
-    ErrorCode code = sync(/* times= */ true, /* ofOthers= */ false);
+    ErrorCode code = syncs.sync(/* times= */ true, /* ofOthers= */ false);
     Losses.Loss loss = file.losses().soFar();
     if (descriptor.owesLoss(loss.count())) {
       throw lost(loss.code());
@@ -598,35 +495,9 @@ final class InodeContent implements FileContent {
     check(code);
   }
 
-  /** Syncs this mount's writes to the first piece together with other files, if that works. */
-  void trySyncAmong(SharedSyncs others) throws Outcome {
-    file.awaitFirstLease();
-    syncs.<Boolean>await(ended -> others.trySync(file, () -> ended.complete(true)));
-  }
-
   /** As fdatasync(2), but it reports no loss. */
   void syncBytes() throws Outcome {
-    check(sync(/* times= */ false, /* ofOthers= */ true));
-  }
-
-  private ErrorCode sync(boolean times, boolean ofOthers) throws Outcome {
-    file.awaitFirstLease();
-    file.pages().lateStores().awaitPlaced();
-
-    long upTo = file.buffer().lastWrite();
-
-    try {
-      if (ofOthers) {
-        pieces.recallWriter();
-      }
-      return syncs.await(synced -> pieces.sync(upTo, times, synced::complete));
-    } catch (Outcome late) {
-      if (session.waits().isGivenUp()) {
-        // Nobody reads this answer, so a loss stays for the other users of the descriptor.
-        throw late;
-      }
-      return late.code();
-    }
+    check(syncs.sync(/* times= */ false, /* ofOthers= */ true));
   }
 
   private static void check(ErrorCode code) throws Outcome {
@@ -654,27 +525,7 @@ final class InodeContent implements FileContent {
 
   @Override
   public void inheritUnsynced(long epoch) throws Outcome {
-    CompletableFuture<Void> taken = new CompletableFuture<>();
-    session.run(() -> {
-      pieces.inheritUnsynced(epoch);
-      taken.complete(null);
-      syncInherited(SYNC_TRIES_MAX);
-    });
-    session.await(taken);
-  }
-
-  /** After the last try, the writes count as unsynced until a program syncs them. */
-  private void syncInherited(int triesLeft) {
-    if (triesLeft > 0 && pieces.unsyncedEpoch() != 0) {
-      pieces.sync(
-          0,
-          false,
-          code -> {
-            if (!code.isOk()) {
-              session.schedule(session.times().memberCallNs(), () -> syncInherited(triesLeft - 1));
-            }
-          });
-    }
+    syncs.inheritUnsynced(epoch);
   }
 
   @Override

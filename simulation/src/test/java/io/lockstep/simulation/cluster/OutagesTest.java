@@ -82,7 +82,7 @@ class OutagesTest {
           Scene.BAD_PATH.catches(
               "never makes way", "replication.leases.LeaseOutages", "suspension.giveWay();", ""),
           Scene.BAD_PATH.catches(
-              "tells a loss to the dead", "replication.client.InodeContent", "throw late;", ""),
+              "tells a loss to the dead", "replication.client.InodeSyncs", "throw late;", ""),
           Scene.BAD_PATH_TO_SEGMENT.catches(
               "keeps its hold", "replication.leases.Demand", "overdueLease = held;", ""),
           Scene.READ_AFTER_KILL.catches(
