@@ -124,8 +124,8 @@ final class Housekeeping {
       if (engine.writes.postOps().isIdle()) {
         // A time that was set without a write has no post-op.
         table.files().stream()
-            .filter(file -> file.buffer().timesNeedMaster() && !file.isUnleased())
-            .forEach(file -> file.syncTimes(_ -> {}));
+            .filter(file -> file.buffer().timesNeedMaster() && !file.firstLease().isAwaited())
+            .forEach(file -> file.syncs().syncTimes(_ -> {}));
       }
       idle.complete(
           engine.writes.postOps().isIdle()

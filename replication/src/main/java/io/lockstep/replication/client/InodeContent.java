@@ -167,7 +167,7 @@ final class InodeContent implements FileContent {
 
   @Override
   public boolean isUnleased() {
-    return file.isUnleased();
+    return file.firstLease().isAwaited();
   }
 
   @Override
@@ -182,7 +182,7 @@ final class InodeContent implements FileContent {
 
   @Override
   public int read(long offset, ByteBuffer target, ReceivedBytes received) throws Outcome {
-    file.awaitFirstLease();
+    file.firstLease().await();
     ReadGate gate = file.pages().gate();
     gate.pass(offset, target.remaining());
     try {
@@ -334,7 +334,7 @@ final class InodeContent implements FileContent {
     if (times || Inodes.maySetPrivileges(request)) {
       return head.perform(new SetTimes(file, request));
     }
-    file.awaitFirstLease();
+    file.firstLease().await();
     CompletableFuture<Reply> reply = new CompletableFuture<>();
     session.ask(
         Request.newBuilder().setSetAttributes(request).build(),
@@ -362,7 +362,7 @@ final class InodeContent implements FileContent {
       if (session.options().writeback()
           && session.isLeaseValid()
           && file.owner().isMount()
-          && !file.isUnleased()) {
+          && !file.firstLease().isAwaited()) {
         file.writeBack().maybeOpen();
       }
       asked.complete(null);
@@ -386,7 +386,7 @@ final class InodeContent implements FileContent {
             && pieces.flags().allowChange()
             && session.isLeaseValid()
             && file.buffer().trySetTimes(request, session.wallTimeNs());
-    if (set && !file.isUnleased() && !file.buffer().isEmpty()) {
+    if (set && !file.firstLease().isAwaited() && !file.buffer().isEmpty()) {
       // Programs do this after their last write. The bytes can travel while chmod waits for the
       // log.
       session.run(file.writeBack()::flushAll);
@@ -399,7 +399,7 @@ final class InodeContent implements FileContent {
    * members may have reserved space behind the end, or bytes that a power cut has brought back.
    */
   private boolean isSameSizeATouch(long size) {
-    return (file.isUnleased() || file.isTrimmedTo(size)) && !file.mayHaveSetuid();
+    return (file.firstLease().isAwaited() || file.isTrimmedTo(size)) && !file.mayHaveSetuid();
   }
 
   @Override
@@ -449,7 +449,7 @@ final class InodeContent implements FileContent {
     throwLoss(descriptor);
     long upTo = file.buffer().lastWrite();
     CompletableFuture<Flushed> flushed = new CompletableFuture<>();
-    Runnable end = () -> file.afterFirstLease(() -> flushed.complete(flushedSince(losses)));
+    Runnable end = () -> file.firstLease().after(() -> flushed.complete(flushedSince(losses)));
     session.run(() -> file.writeBack().flush(upTo, () -> pieces.flush(end)));
     return flushed;
   }

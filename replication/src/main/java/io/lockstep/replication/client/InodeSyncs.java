@@ -30,7 +30,7 @@ final class InodeSyncs {
 
   /** Syncs this mount's writes to the first piece together with other files, if that works. */
   void trySyncAmong(SharedSyncs others) throws Outcome {
-    file.awaitFirstLease();
+    file.firstLease().await();
     syncs.<Boolean>await(ended -> others.trySync(file, () -> ended.complete(true)));
   }
 
@@ -40,7 +40,7 @@ final class InodeSyncs {
    * @param ofOthers whether the writes of other mounts count, too
    */
   ErrorCode sync(boolean times, boolean ofOthers) throws Outcome {
-    file.awaitFirstLease();
+    file.firstLease().await();
     file.pages().lateStores().awaitPlaced();
 
     long upTo = file.buffer().lastWrite();

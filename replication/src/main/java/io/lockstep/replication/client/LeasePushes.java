@@ -142,7 +142,7 @@ record LeasePushes(
   /** The release of a large file would make the question wait for syncs of its segments (P26). */
   private boolean isUnused(FileWrites file) {
     return !open.test(file.buffer().inode())
-        && !file.isUnleased()
+        && !file.firstLease().isAwaited()
         && !file.lease().isSegment()
         && !file.piece().isPiece();
   }

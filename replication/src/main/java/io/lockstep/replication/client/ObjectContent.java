@@ -79,7 +79,7 @@ final class ObjectContent implements Piece, Allocation.Content {
 
   @Override
   public long seek(long offset, boolean hole) throws Outcome {
-    file.awaitFirstLease();
+    file.firstLease().await();
     flushBuffer();
     return reads.seek(offset, hole);
   }
@@ -180,7 +180,7 @@ final class ObjectContent implements Piece, Allocation.Content {
   /** How many bytes a write of this range would add to the blocks of the file. */
   @Override
   public long vacantBytes(long offset, long length) throws Outcome {
-    file.awaitFirstLease();
+    file.firstLease().await();
     flushBuffer();
     return reads.vacantBytes(offset, length);
   }
@@ -217,7 +217,7 @@ final class ObjectContent implements Piece, Allocation.Content {
       }
     }
     try {
-      file.awaitFirstLease();
+      file.firstLease().await();
     } catch (Outcome e) {
       budget.give(file.lease().budgetShare(), length);
       throw e;
@@ -256,7 +256,7 @@ final class ObjectContent implements Piece, Allocation.Content {
   private DirectWrite directWrite(
       long offset, ByteBuffer piece, Durability durability, Descriptor.Begun begun) throws Outcome {
     // Before the write counts as waiting: nothing would remove it if this fails.
-    file.awaitFirstLease();
+    file.firstLease().await();
     byte[] bytes = new byte[piece.remaining()];
     piece.get(bytes);
     DirectWrite write = new DirectWrite(file, offset, bytes, durability, begun);
@@ -275,7 +275,7 @@ final class ObjectContent implements Piece, Allocation.Content {
     file.pages().lateStores().awaitPlaced();
     long upTo = file.buffer().lastWrite();
     if (!file.buffer().isReceived(upTo)) {
-      file.awaitFirstLease();
+      file.firstLease().await();
       CompletableFuture<Void> received = new CompletableFuture<>();
       session.run(() -> file.writeBack().flush(upTo, () -> received.complete(null)));
       session.await(received);
@@ -284,7 +284,7 @@ final class ObjectContent implements Piece, Allocation.Content {
 
   @Override
   public <T> T perform(LockOp<T> op) throws Outcome {
-    file.awaitFirstLease();
+    file.firstLease().await();
     session.run(() -> {
       if (owner == null) {
         file.lease().arrive(op);

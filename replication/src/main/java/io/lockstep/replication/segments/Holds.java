@@ -62,7 +62,7 @@ final class Holds {
         && shared.tryJoin()) {
       return shared;
     }
-    head.awaitFirstLease();
+    head.firstLease().await();
     Hold hold = new Hold(access, pages);
     hold.announceWait(head.pages().waiters());
     session.run(() -> head.lease().arrive(hold));

@@ -233,7 +233,7 @@ final class Reshape {
     long offset = Layouts.lastPiece(layout.get(), size);
     FileWrites head = file.head().file();
     if (offset == 0) {
-      file.await(done -> head.sync(head.buffer().lastWrite(), false, done));
+      file.await(done -> head.syncs().sync(head.buffer().lastWrite(), false, done));
     }
     file.await(done -> file.written().sync(new Range(offset, Long.MAX_VALUE), false, done));
     file.await(done -> file.written().report(offset, done));

@@ -302,14 +302,14 @@ public final class SegmentedFile {
   /** On the agent. Syncs all pieces at once, the head up to this write. */
   public void sync(long write, boolean times, Consumer<ErrorCode> then) {
     if (!isLarge()) {
-      head.file().sync(write, times, then);
+      head.file().syncs().sync(write, times, then);
       return;
     }
     Gather<ErrorCode> all =
         new Gather<>(3, codes -> then.accept(WrittenSegments.firstFailure(codes)));
     parts.written().sync(Range.ALL, times, all.part(0));
     inherited.sync(all.part(1));
-    head.file().sync(write, times, all.part(2));
+    head.file().syncs().sync(write, times, all.part(2));
   }
 
   /** What a successor needs to judge the unsynced writes (P17): negative if segments have some. */

@@ -42,7 +42,7 @@ record SegmentedWrite(
     }
     FileWrites head = file.head().file();
     if (durability == Durability.DATA_AND_TIMES && head.buffer().timesNeedMaster()) {
-      file.await(head::syncTimes);
+      file.await(head.syncs()::syncTimes);
     }
     return at;
   }

@@ -79,10 +79,12 @@ final class WrittenSegments {
                 && link.label.getOffset() < range.end()
                 && link.needsSync(times),
         (segment, done) ->
-            segment.sync(
-                segment.buffer().lastWrite(),
-                times,
-                code -> done.accept(code.isOk() ? code : ErrorCode.IO_ERROR)),
+            segment
+                .syncs()
+                .sync(
+                    segment.buffer().lastWrite(),
+                    times,
+                    code -> done.accept(code.isOk() ? code : ErrorCode.IO_ERROR)),
         then);
   }
 
@@ -217,7 +219,7 @@ final class WrittenSegments {
               .part(0);
       Agent.Timer[] late = new Agent.Timer[1];
       armSyncDeadline(late, first);
-      segment.sync(0, false, first.andThen(_ -> late[0].cancel()));
+      segment.syncs().sync(0, false, first.andThen(_ -> late[0].cancel()));
     }
 
     /**

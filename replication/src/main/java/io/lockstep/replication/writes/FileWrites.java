@@ -1,7 +1,6 @@
 package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.Outcome;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
 import io.lockstep.core.coverage.RareBranch;
@@ -13,27 +12,17 @@ import io.lockstep.replication.leases.LeaseUser;
 import io.lockstep.replication.leases.LockOp;
 import io.lockstep.replication.leases.SuspendableWork;
 import io.lockstep.replication.losses.LossRecord;
-import io.lockstep.replication.members.FileId;
 import io.lockstep.replication.pages.KernelPages;
-import io.lockstep.replication.session.Counters;
 import io.lockstep.wire.Convert;
-import io.lockstep.wire.Payload;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
-import io.lockstep.wire.message.SyncObjects;
 import io.lockstep.wire.posix.AccountIds;
 import io.lockstep.wire.posix.Inodes;
 import io.lockstep.wire.posix.Layouts;
-import java.util.List;
-import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What this mount writes to one file: puts together the buffer, its write-back, the dirty marks and
@@ -65,6 +54,8 @@ public final class FileWrites implements LeaseUser {
   private final Losses losses;
   private final WriteCycles cycles;
   private final WriteBack writeBack;
+  private final FirstLease firstLease;
+  private final ObjectSyncs syncs;
   private volatile long throughUntilNs;
   private volatile boolean sparesLaterOpens;
   private volatile Consumer<FileWrites> beforeChanges = _ -> {};
@@ -75,16 +66,10 @@ public final class FileWrites implements LeaseUser {
   /** The same for capabilities. */
   private volatile boolean capability;
 
-  /** Set while this is a new file that has had no lease yet. */
-  private volatile @Nullable NewFile unleased;
-
   /** Whether a session has ended, and with it the delegation that hid a new file from others. */
   private boolean exposed;
 
   private boolean deletedInOutage;
-
-  /** Calls that wait in {@link #syncTimes}, and would fail if the lease were lost (P33). */
-  private int timeSyncs;
 
   /** The length of the object when the latest lease began. */
   private long grantedSize;
@@ -115,6 +100,8 @@ public final class FileWrites implements LeaseUser {
             this::recordLoss,
             code -> piece().onLoss(code));
     this.writeBack = new WriteBack(shared, lease, pages, cycles, losses);
+    this.firstLease = new FirstLease(shared.session());
+    this.syncs = new ObjectSyncs(shared, lease, cycles, writeBack, firstLease);
     this.throughUntilNs = shared.session().nowNs();
     lease.protect(this);
     lease.suspension().keep(new Kept());
@@ -160,6 +147,15 @@ public final class FileWrites implements LeaseUser {
     return writeBack;
   }
 
+  /** By any thread. */
+  public FirstLease firstLease() {
+    return firstLease;
+  }
+
+  public ObjectSyncs syncs() {
+    return syncs;
+  }
+
   /** Sets who hears that the file may change from now on. Called before the first operation. */
   public void beforeChanges(Consumer<FileWrites> listener) {
     beforeChanges = listener;
@@ -188,7 +184,7 @@ public final class FileWrites implements LeaseUser {
   /** A segment needs no record: its file gets one. */
   private void recordLoss(ErrorCode code) {
     if (!lease.isSegment()) {
-      boolean knowsSize = buffer.wasOwned() || unleased != null;
+      boolean knowsSize = buffer.wasOwned() || firstLease.isAwaited();
       long sizeBytes = knowsSize ? piece().fileSize(buffer.size()) : LossRecord.UNKNOWN_SIZE;
       LossRecord record = LossRecord.ofBytes(buffer.inode(), code, sizeBytes);
       shared.session().lostWrites().add(sparesLaterOpens ? record.withoutLockOut() : record);
@@ -204,7 +200,7 @@ public final class FileWrites implements LeaseUser {
   /** No lease, no operation, and no post-op to come. */
   public boolean isIdle() {
     return (!cycles.durable().awaitsPostOp() || shared.session().hasEnded())
-        && unleased == null
+        && !firstLease.isAwaited()
         && lease.isIdle()
         && writeBack.isIdle();
   }
@@ -236,50 +232,22 @@ public final class FileWrites implements LeaseUser {
   /** By any thread. Opens the buffer of a file that the master does not know yet. */
   public void onCreated(NewFile created) {
     setuid = Inodes.hasSetId(created.attributes().getMode());
-    unleased = created;
+    firstLease.expect(created);
     beforeChanges.accept(this);
     buffer.granted(created.attributes(), Token.NONE, true);
     owner.begin(Token.NONE);
     buffer.open();
   }
 
-  /** By any thread. Whether this is a new file that has had no lease yet. */
-  public boolean isUnleased() {
-    return unleased != null;
-  }
-
   /** By any thread. The buffer has a full request, so a new file needs its lease now. */
   public void onRequestReady() {
-    NewFile created = unleased;
-    if (created != null) {
-      created.hurry().run();
-    }
+    firstLease.hurry();
     writeBack.notePending();
-  }
-
-  /** By any thread. Waits until the file is like any other. */
-  public void awaitFirstLease() throws Outcome {
-    NewFile created = unleased;
-    if (created != null) {
-      created.hurry().run();
-      // A copy, because a caller that gives up fails the future for which it has waited.
-      shared.session().await(created.leased().copy());
-    }
   }
 
   /** By any thread. As {@link FileLease#atEnd}, where a new file first gets its lease. */
   public void atLeaseEnd(Runnable task) {
-    afterFirstLease(() -> lease.atEnd(task));
-  }
-
-  /** By any thread. Runs the task when the file is like any other. Hurries nothing. */
-  public void afterFirstLease(Runnable task) {
-    NewFile created = unleased;
-    if (created == null) {
-      task.run();
-    } else {
-      CompletableFuture<?> _ = created.leased().thenRun(task);
-    }
+    firstLease.after(() -> lease.atEnd(task));
   }
 
   /** Whether the file had no name left when this mount returned with work for it. */
@@ -305,9 +273,7 @@ public final class FileWrites implements LeaseUser {
       owner.onReleased();
       pages.drop(() -> {});
     }
-    NewFile created = unleased;
-    unleased = null;
-    created.leased().complete(null);
+    firstLease.end();
   }
 
   /** The session has ended: its lease is lost, and a new file will never get its first. */
@@ -326,7 +292,7 @@ public final class FileWrites implements LeaseUser {
     if (pages.lateStores().doubted() != null) {
       beforeChanges.accept(this);
     }
-    if (unleased != null && pages.mayBeThere()) {
+    if (firstLease.isAwaited() && pages.mayBeThere()) {
       pages.drop(() -> {});
     }
   }
@@ -344,7 +310,7 @@ public final class FileWrites implements LeaseUser {
     Attributes attributes = Layouts.ofObject(whole);
     setuid = Inodes.hasSetId(attributes.getMode());
     capability = !attributes.getCapability().isEmpty();
-    if (unleased == null) {
+    if (!firstLease.isAwaited()) {
       accounts().take(whole);
     } else {
       // A chown of the new file may still be on its way to the master.
@@ -354,7 +320,7 @@ public final class FileWrites implements LeaseUser {
     trimmedSize = UNTRIMMED;
     grantedSize = attributes.getSize();
     cycles.durable().onGranted();
-    if (unleased == null || buffer.isSizeLeftToMembers()) {
+    if (!firstLease.isAwaited() || buffer.isSizeLeftToMembers()) {
       buffer.granted(attributes, token, exclusive);
     } else {
       buffer.grantedFirst(attributes, token);
@@ -421,12 +387,12 @@ public final class FileWrites implements LeaseUser {
 
   /** By any thread. Whether this mount has the exclusive lease, or is still creating the file. */
   public boolean isWriter() {
-    return unleased != null || (buffer().isOwned() && lease.readable() != null);
+    return firstLease.isAwaited() || (buffer().isOwned() && lease.readable() != null);
   }
 
   /** By any thread. False if a valid lease says that a write has no privileges to remove. */
   public boolean mayHaveSetuid() {
-    boolean leased = unleased != null || lease.readable() != null;
+    boolean leased = firstLease.isAwaited() || lease.readable() != null;
     return !leased || !shared.session().isLeaseValid() || setuid || capability;
   }
 
@@ -495,36 +461,7 @@ public final class FileWrites implements LeaseUser {
 
   @Override
   public void tellMaster(Consumer<Boolean> then) {
-    piece().beforeReport(() -> tellOwn(then));
-  }
-
-  /** As {@link #tellMaster}, without the segments. */
-  public void tellOwn(Consumer<Boolean> then) {
-    Runnable report = () -> report(then);
-    NewFile created = unleased;
-    if (created != null) {
-      CompletableFuture<?> _ = created.leased().thenRun(() -> tellOwn(then));
-    } else if (cycles.rules().reportedSize(buffer.receivedSize(), buffer.size()) < buffer.size()
-        || buffer.doubtfulBytes() > 0) {
-      writeBack.flush(buffer.lastWrite(), report);
-    } else {
-      report.run();
-    }
-  }
-
-  private void report(Consumer<Boolean> then) {
-    BooleanSupplier paused = lease.suspension().watch();
-    shared
-        .refresher()
-        .refresh(
-            List.of(cycles),
-            told -> {
-              if (paused.getAsBoolean()) {
-                lease.suspension().afterPause(() -> tellOwn(then));
-              } else {
-                then.accept(told);
-              }
-            });
+    piece().beforeReport(() -> syncs.tellOwn(then));
   }
 
   @Override
@@ -603,80 +540,11 @@ public final class FileWrites implements LeaseUser {
     cycles.durable().onUncleanEnd();
   }
 
-  /**
-   * Calls {@code then} with OK when all writes up to {@code write} are durable with their size and,
-   * if {@code times}, with their times. As a rule, this needs no entry in the master's log. The
-   * members keep size and times beside the dirty mark until the master has them, and settling takes
-   * them from there. For the exception, see {@link WriteBuffer#timesNeedMaster}.
-   */
-  public void sync(long write, boolean times, Consumer<ErrorCode> then) {
-    Runnable members = () -> writeBack.flushDurably(write, times, () -> syncMembers(times, then));
-    if (!times || !buffer.timesNeedMaster()) {
-      members.run();
-      return;
-    }
-    syncTimes(code -> {
-      if (code.isOk()) {
-        members.run();
-      } else {
-        then.accept(code);
-      }
-    });
-  }
-
-  /** Calls {@code then} with OK when the master has the times. */
-  public void syncTimes(Consumer<ErrorCode> then) {
-    timeSyncs++;
-    tellOwn(told -> {
-      timeSyncs--;
-      then.accept(told ? ErrorCode.OK : shared.session().doubt());
-    });
-  }
-
-  private void syncMembers(boolean times, Consumer<ErrorCode> then) {
-    DurableWrites durable = cycles.durable();
-
-    // Without a lease, another mount may have written since the last sync.
-    if (durable.isSynced(times) && lease.readable() != null) {
-      then.accept(ErrorCode.OK);
-      return;
-    }
-    long upTo = durable.done();
-    FileId file = lease.file();
-    FileLease.ReadGrant begun = lease.readable();
-    shared.session().counters().add(Counters.Phase.SYNCS);
-    shared
-        .transactions()
-        .run(
-            file.set(),
-            (epoch, _) ->
-                Request.newBuilder()
-                    .setSyncObjects(
-                        SyncObjects.newBuilder()
-                            .setSet(file.set())
-                            .setEpoch(epoch)
-                            .addInodes(file.inode())
-                            .setAwaited(durable.hasUnsynced())
-                            .setTimes(times))
-                    .build(),
-            Payload.EMPTY,
-            done -> {
-              if (done.code().isOk()) {
-                if (lease.coherence().syncCoversOthers(Objects.equals(begun, lease.readable()))) {
-                  durable.onSynced(upTo, times);
-                } else {
-                  durable.onOwnSynced(upTo);
-                }
-              }
-              then.accept(done.code());
-            });
-  }
-
   /** The buffer and the transactions in an outage. */
   private final class Kept implements SuspendableWork {
     @Override
     public boolean exists() {
-      return unleased != null || hasUnsent() || timeSyncs > 0;
+      return firstLease.isAwaited() || hasUnsent() || syncs.awaitsMaster();
     }
 
     private boolean hasUnsent() {
@@ -685,7 +553,7 @@ public final class FileWrites implements LeaseUser {
 
     @Override
     public boolean isLate() {
-      return unleased != null && exposed && hasUnsent();
+      return firstLease.isAwaited() && exposed && hasUnsent();
     }
 
     @Override

@@ -67,14 +67,15 @@ public final class SetLayout extends LockOp<Attributes> {
   /** The answer replaces the head's size and times here, so the master gets those first. */
   private void send(LockEffect.Start start) {
     Token marked = head.lease().suspension().token(start.token());
-    head.tellOwn(told -> {
-      if (told) {
-        // Settling has cleared the mark of an earlier token.
-        head.finishAtMaster(this, marked, request, () -> start(start));
-      } else {
-        fail(ErrorCode.IO_ERROR);
-        head.lease().finish(this, Result.OK);
-      }
-    });
+    head.syncs()
+        .tellOwn(told -> {
+          if (told) {
+            // Settling has cleared the mark of an earlier token.
+            head.finishAtMaster(this, marked, request, () -> start(start));
+          } else {
+            fail(ErrorCode.IO_ERROR);
+            head.lease().finish(this, Result.OK);
+          }
+        });
   }
 }

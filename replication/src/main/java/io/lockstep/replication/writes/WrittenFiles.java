@@ -57,15 +57,16 @@ public final class WrittenFiles {
   public void maybeSyncIdle(FileWrites file) {
     if (syncingIdle.size() < SYNCS_AT_ONCE && !session.hasEnded() && syncingIdle.add(file)) {
       long writes = file.cycles().durable().done();
-      file.sync(
-          file.buffer().lastWrite(),
-          /* times= */ false,
-          code -> {
-            syncingIdle.remove(file);
-            if (isDamage(code) && writes == file.cycles().durable().done()) {
-              file.giveUpUnsynced();
-            }
-          });
+      file.syncs()
+          .sync(
+              file.buffer().lastWrite(),
+              /* times= */ false,
+              code -> {
+                syncingIdle.remove(file);
+                if (isDamage(code) && writes == file.cycles().durable().done()) {
+                  file.giveUpUnsynced();
+                }
+              });
     }
   }
 
@@ -110,7 +111,7 @@ public final class WrittenFiles {
 
   private void syncTogether(List<FileWrites> some) throws Outcome {
     for (FileWrites file : some) {
-      file.awaitFirstLease();
+      file.firstLease().await();
       file.pages().lateStores().awaitPlaced();
     }
     List<ErrorCode> codes =
@@ -132,17 +133,18 @@ public final class WrittenFiles {
       then.accept(ErrorCode.OK);
       return;
     }
-    file.sync(
-        file.buffer().lastWrite(),
-        /* times= */ true,
-        code -> {
-          // Damage counts as one loss. Otherwise one bad file would fail every later sync.
-          boolean damaged = isDamage(code);
-          if (damaged && tryNoteFailure(file)) {
-            session.counters().add(Counters.Phase.LOSSES);
-          }
-          then.accept(damaged ? ErrorCode.OK : code);
-        });
+    file.syncs()
+        .sync(
+            file.buffer().lastWrite(),
+            /* times= */ true,
+            code -> {
+              // Damage counts as one loss. Otherwise one bad file would fail every later sync.
+              boolean damaged = isDamage(code);
+              if (damaged && tryNoteFailure(file)) {
+                session.counters().add(Counters.Phase.LOSSES);
+              }
+              then.accept(damaged ? ErrorCode.OK : code);
+            });
   }
 
   /** False if a sync of the same writes has failed before. */

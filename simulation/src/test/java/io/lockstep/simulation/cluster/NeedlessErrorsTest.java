@@ -61,7 +61,8 @@ class NeedlessErrorsTest {
   @Test
   void syncedWriteThatWaitsOnlyForItsReportOutlastsTheLease() {
     expireDuringASecondReport();
-    Patch bug = Patch.of("io.lockstep.replication.writes.FileWrites", "|| timeSyncs > 0", "");
+    Patch bug =
+        Patch.of("io.lockstep.replication.writes.FileWrites", "|| syncs.awaitsMaster()", "");
     assertThat(bug.assertCaughtBy(NeedlessErrorsTest::expireDuringASecondReport))
         .contains("the write succeeds");
   }

@@ -160,7 +160,7 @@ class RsyncTest extends ReadersCase {
   @Test
   void truncationFreesTheSpaceBehindTheEnd() throws Exception {
     holdsOnlyWithout(
-        Patch.of(CONTENT, "file.isUnleased() || file.isTrimmedTo(size)", "true"),
+        Patch.of(CONTENT, "file.firstLease().isAwaited() || file.isTrimmedTo(size)", "true"),
         RsyncTest::new,
         RsyncTest::freesReservedSpace);
   }

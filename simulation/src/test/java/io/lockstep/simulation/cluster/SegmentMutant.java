@@ -52,8 +52,8 @@ public enum SegmentMutant {
   UNSYNCED_FLOOR(
       Patch.of(
               "io.lockstep.replication.segments.Reshape",
-              "file.await(done -> head.sync(",
-              "if (false) file.await(done -> head.sync(")
+              "file.await(done -> head.syncs().sync(",
+              "if (false) file.await(done -> head.syncs().sync(")
           .and(
               "file.await(done -> file.written().sync(",
               "if (false) file.await(done -> file.written().sync(")),
