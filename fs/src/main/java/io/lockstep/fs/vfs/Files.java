@@ -11,7 +11,6 @@ import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.fs.handles.HandleTable;
 import io.lockstep.fs.handles.OpenInodes;
-import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.losses.LostWrites;
 import io.lockstep.replication.reads.ReceivedBytes;
@@ -56,7 +55,7 @@ public final class Files {
   private final WriteBehind behind;
   private final Opener opener;
   private final OpenInodes openInodes;
-  private final boolean readOnly;
+  private final VfsOptions options;
 
   private final HandleTable<OpenFile> handles;
   private final HandlesByInode byInode = new HandlesByInode();
@@ -76,7 +75,7 @@ public final class Files {
     this.openInodes = openInodes;
     this.behind = behind;
     this.opener = opener;
-    this.readOnly = options.readOnly();
+    this.options = options;
     this.handles = new HandleTable<>(options.process(), options.handlesMax(), Pool.OPEN_FILES);
     this.lockOut = new LockOut(contents.lostWrites(), handles, byInode);
   }
@@ -97,8 +96,7 @@ public final class Files {
   /** The same, and the handle counts in the share of this uid. */
   public long open(Caller caller, long inode, OpenMode mode, int user) throws Outcome {
     if (mode.write() || mode.truncate()) {
-      checkWritable();
-      SnapshotTree.checkChange(inode);
+      options.checkWritable(inode);
     }
     handles.reserve(user);
     try {
@@ -162,7 +160,7 @@ public final class Files {
 
   private Created create(
       CreateInode.Builder asked, OpenMode mode, Predicate<Attributes> needsKernel) throws Outcome {
-    checkWritable();
+    options.checkWritable();
     CreateInode create = asked.setType(FileType.REGULAR).setOpen(true).build();
     int user = create.getCaller().getUid();
     handles.reserve(user);
@@ -553,12 +551,6 @@ public final class Files {
 
   boolean hasAccounts() {
     return contents.hasAccounts();
-  }
-
-  private void checkWritable() throws Outcome {
-    if (readOnly) {
-      throw new Outcome(ErrorCode.READ_ONLY, "mounted read-only");
-    }
   }
 
   static void checkEnd(long offset, long length) throws Outcome {

@@ -316,7 +316,7 @@ public final class Vfs implements AutoCloseable {
   public void access(Caller caller, long inode, int wanted) throws Outcome {
     Attributes attributes = attributes(inode);
     if ((wanted & 2) != 0) {
-      checkWritable(inode);
+      options.checkWritable(inode);
     }
     PermissionBits.check(caller, attributes, wanted);
   }
@@ -458,7 +458,7 @@ public final class Vfs implements AutoCloseable {
 
   public Attributes link(Caller caller, long inode, long newParent, ByteString newName)
       throws Outcome {
-    checkWritable(inode);
+    options.checkWritable(inode);
     behind.awaitAll();
     behind.checkNotLost(inode);
     checkEntry(newParent, newName);
@@ -489,14 +489,14 @@ public final class Vfs implements AutoCloseable {
    */
   public Attributes setAttributes(Caller caller, long inode, long handle, AttributeChange change)
       throws Outcome {
-    checkWritable(inode);
+    options.checkWritable(inode);
     return attributeCalls.set(caller, inode, handle, change);
   }
 
   public void setXattr(
       Caller caller, long inode, ByteString name, ByteString value, boolean create, boolean replace)
       throws Outcome {
-    checkWritable(inode);
+    options.checkWritable(inode);
     SetXattr.Builder set =
         SetXattr.newBuilder()
             .setInode(inode)
@@ -509,7 +509,7 @@ public final class Vfs implements AutoCloseable {
   }
 
   public void removeXattr(Caller caller, long inode, ByteString name) throws Outcome {
-    checkWritable(inode);
+    options.checkWritable(inode);
     xattrs.remove(caller, inode, name);
   }
 
@@ -570,16 +570,9 @@ public final class Vfs implements AutoCloseable {
 
   /** Checks that an entry of a directory may be made, changed or removed. */
   private void checkEntry(long parent, ByteString name) throws Outcome {
-    checkWritable(parent);
+    options.checkWritable(parent);
     Lookups.checkName(name);
     lookups.snapshots().checkName(parent, name);
     behind.checkNotLost(parent);
-  }
-
-  private void checkWritable(long inode) throws Outcome {
-    if (options.readOnly()) {
-      throw new Outcome(ErrorCode.READ_ONLY, "mounted read-only");
-    }
-    SnapshotTree.checkChange(inode);
   }
 }

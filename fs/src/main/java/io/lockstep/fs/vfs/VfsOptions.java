@@ -1,5 +1,7 @@
 package io.lockstep.fs.vfs;
 
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.fs.snapshots.SnapshotTree;
 
@@ -85,5 +87,17 @@ public record VfsOptions(
 
   public boolean isSnapshot() {
     return SnapshotTree.isInOne(root);
+  }
+
+  void checkWritable() throws Outcome {
+    if (readOnly) {
+      throw new Outcome(ErrorCode.READ_ONLY, "mounted read-only");
+    }
+  }
+
+  /** The same, and refuses a change to anything in a snapshot. */
+  void checkWritable(long inode) throws Outcome {
+    checkWritable();
+    SnapshotTree.checkChange(inode);
   }
 }
