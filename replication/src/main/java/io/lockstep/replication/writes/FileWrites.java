@@ -55,7 +55,7 @@ public final class FileWrites implements LeaseUser {
   private final WriteCycles cycles;
   private final WriteBack writeBack;
   private final FirstLease firstLease;
-  private final ObjectSyncs syncs;
+  private final FileSyncs syncs;
   private volatile long throughUntilNs;
   private volatile boolean sparesLaterOpens;
   private volatile Consumer<FileWrites> beforeChanges = _ -> {};
@@ -101,7 +101,7 @@ public final class FileWrites implements LeaseUser {
             code -> piece().onLoss(code));
     this.writeBack = new WriteBack(shared, lease, pages, cycles, losses);
     this.firstLease = new FirstLease(shared.session());
-    this.syncs = new ObjectSyncs(shared, lease, cycles, writeBack, firstLease);
+    this.syncs = new FileSyncs(shared, lease, cycles, writeBack, firstLease);
     this.throughUntilNs = shared.session().nowNs();
     lease.protect(this);
     lease.suspension().keep(new Kept());
@@ -152,7 +152,7 @@ public final class FileWrites implements LeaseUser {
     return firstLease;
   }
 
-  public ObjectSyncs syncs() {
+  public FileSyncs syncs() {
     return syncs;
   }
 

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
  *
  * <p>Confined to the replication agent.
  */
-public final class ObjectSyncs {
+public final class FileSyncs {
   private final SharedWrites shared;
   private final FileLease lease;
   private final WriteBuffer buffer;
@@ -30,7 +30,7 @@ public final class ObjectSyncs {
   /** Calls that wait in {@link #syncTimes}. */
   private int timeSyncs;
 
-  ObjectSyncs(
+  FileSyncs(
       SharedWrites shared,
       FileLease lease,
       WriteCycles cycles,
