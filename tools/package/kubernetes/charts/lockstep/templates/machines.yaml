@@ -14,7 +14,6 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: lockstep}
-      # Unlike those of version 0.3, this pod starts a master when the steward asks for one.
       # A steward of version 0.6 gives masters only to pods with this annotation.
       annotations: {lockstep.io/takes-master: "true"}
     spec:
