@@ -15,14 +15,12 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Hands mounts over between a release and this version, in both directions, under programs that
- * keep files open and check their results (P17). Release 0.5 serves through libfuse 2, which must
- * be shown the kernel's first request again, whichever version has answered it.
+ * keep files open and check their results (P17).
  */
 @Tag("soak")
 @Needs(FUSE)
@@ -38,13 +36,12 @@ class ReleaseHandoverIT extends ClusterCase {
     stopCluster();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"66e777c4", RollingUpgradeIT.LAST_RELEASE})
+  @Test
   @Timeout(value = 30, unit = TimeUnit.MINUTES)
-  void mountOfEitherVersionGoesToTheOtherAndBack(String release) throws Exception {
+  void mountOfEitherVersionGoesToTheOtherAndBack() throws Exception {
     Path top = TestCluster.runDirectory("release-handover");
     Path newer = TestCluster.launcher();
-    older = RollingUpgradeIT.releaseLauncher(top, release);
+    older = RollingUpgradeIT.releaseLauncher(top, RollingUpgradeIT.LAST_RELEASE);
     Path launcher = Files.createSymbolicLink(top.resolve("launcher"), older);
     cluster = TestCluster.empty(top, launcher, Map.of());
     cluster.startDaemons(1, 3);

@@ -20,9 +20,6 @@ import java.net.SocketAddress;
 final class ServerHandshake {
   static final int PROTOCOL_VERSION = 1;
 
-  /** A field of Hello that only the first release sends. Its other messages differ, too. */
-  private static final int ROLE_AS_TEXT = 3;
-
   enum State {
     /** The client has not sent its hello yet. */
     AWAIT_HELLO,
@@ -79,7 +76,7 @@ final class ServerHandshake {
         hello.getDaemon().isEmpty() ? null : Convert.uuid(hello.getDaemon()),
         hello.getIncarnation(),
         pusher,
-        FeatureLevel.of(hello.getLevel()));
+        hello.getLevel());
   }
 
   /**
@@ -97,10 +94,11 @@ final class ServerHandshake {
               + ", the client speaks "
               + Integer.toUnsignedString(received.getVersion()));
     }
-    if (received.getUnknownFields().hasField(ROLE_AS_TEXT)) {
+    if (received.getLevel() < FeatureLevel.OLDEST_SERVED) {
       return refuse(
           ErrorCode.WRONG_VERSION,
-          "this version of lockstep is too old for the server: use a newer lockstep");
+          "this version of lockstep is too old for the server, which speaks only with 0.6 and"
+              + " newer: use a newer lockstep");
     }
     role = Role.of(received.getRole());
     if (received.getChallenge().size() != Handshakes.CHALLENGE_BYTES || role == null) {

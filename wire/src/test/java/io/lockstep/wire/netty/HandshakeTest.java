@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.identity.Holder;
@@ -119,9 +120,19 @@ class HandshakeTest {
   }
 
   @Test
+  void onlyClientsThatKnowTheOldestServedLevelAreWelcome() {
+    Hello.Builder hello = client("s", 0).hello().toBuilder().setLevel(FeatureLevel.OLDEST_SERVED);
+    assertThat(server("s", 5).onHello(hello.build(), Holder.OF_SECRET).getCode()).isZero();
+    hello.setLevel(FeatureLevel.OLDEST_SERVED - 1);
+    HelloReply refusal = server("s", 5).onHello(hello.build(), Holder.OF_SECRET);
+    assertOutcome(() -> client("s", 0).onReply(refusal), ErrorCode.WRONG_VERSION, "0.6 and newer");
+  }
+
+  @Test
   void helloOfTheFirstReleaseIsToldToUpgrade() throws Exception {
     byte[] roleAsText = {3 << 3 | 2, 5, 'a', 'd', 'm', 'i', 'n'};
-    Hello first = client("s", 0).hello().toBuilder().clearRole().mergeFrom(roleAsText).build();
+    Hello first =
+        client("s", 0).hello().toBuilder().clearRole().clearLevel().mergeFrom(roleAsText).build();
     assertThat(server("s", 5).onHello(first, Holder.OF_SECRET).getMessage())
         .endsWith("use a newer lockstep");
   }

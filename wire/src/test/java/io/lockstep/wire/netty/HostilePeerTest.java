@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Await;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Promises;
 import io.lockstep.wire.Calls;
@@ -158,6 +159,7 @@ class HostilePeerTest {
   private static Hello hello() {
     return Hello.newBuilder()
         .setVersion(1)
+        .setLevel(FeatureLevel.HIGHEST)
         .setRole(Role.CLIENT.message())
         .setChallenge(ByteString.copyFrom(new byte[32]))
         .build();
