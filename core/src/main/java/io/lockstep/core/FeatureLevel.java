@@ -35,11 +35,22 @@ public final class FeatureLevel {
   /** The lowest level at which this software serves. It only migrates what is stored below. */
   public static final int OLDEST_SERVED = SIXTH;
 
+  /** How a cluster below {@link #OLDEST_SERVED} gets there. */
+  public static final String TWO_WAYS =
+      "finish the upgrade with version 0.6; or unmount all volumes, start this version on all"
+          + " machines, and run: lockstep cluster upgrade";
+
   private FeatureLevel() {}
 
   /** The level that a field stands for, which is 0 if its writer knew of no levels. */
   public static int of(int reported) {
     return Math.max(FIRST, reported);
+  }
+
+  /** Why this software does not use a cluster or directory below {@link #OLDEST_SERVED}. */
+  public static String tooLow(String what, int level) {
+    return "%s is at feature level %d, and this version serves only from level %d on; next: %s"
+        .formatted(what, level, OLDEST_SERVED, TWO_WAYS);
   }
 
   /** What a process is told that knows less than the level of its cluster. */

@@ -196,13 +196,15 @@ public final class Restore {
         data,
         newCluster ? 0 : header.getCluster(),
         master.isEmpty() ? String.valueOf(data.toAbsolutePath().normalize().getFileName()) : master,
-        FeatureLevel.of(header.getLevel()),
+        Math.max(FeatureLevel.OLDEST_SERVED, header.getLevel()),
         state -> write(state, now, progress));
   }
 
   /** Restores into the directory of a stopped master. Returns where its former content is now. */
   public Path replace(MasterDirectory stopped, Instant now) throws IOException {
-    return Replacement.run(stopped, state -> write(state, now, _ -> {}));
+    Path former = Replacement.run(stopped, state -> write(state, now, _ -> {}));
+    stopped.raiseLevel(FeatureLevel.OLDEST_SERVED);
+    return former;
   }
 
   private void write(Path state, Instant now, LongConsumer progress) throws IOException {

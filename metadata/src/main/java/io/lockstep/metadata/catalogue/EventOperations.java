@@ -155,9 +155,6 @@ public final class EventOperations {
    * @param clocksNs by how much the clock of the last leader may have been ahead
    */
   static void onRestore(KvTransaction state, long takenNs, long nowNs, long clocksNs) {
-    if (new Catalogue(state).level() < FeatureLevel.THIRD) {
-      return;
-    }
     EventTable.nextId(state, (nowNs + clocksNs) / MILLISECOND_NS);
     String text =
         "the metadata was restored from a backup: the changes and events of the last %s are lost"

@@ -8,16 +8,18 @@ import io.lockstep.metadata.kv.KvTransaction;
 import io.lockstep.metadata.namespace.VolumeInodes;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.DaemonRecord;
+import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SessionRecord;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Keeps the feature level of the cluster at or below what each registered storage daemon and each
  * open session knows (P19). The log decides both the raise and the arrival of a process, so their
- * order does not matter. Immutable.
+ * order does not matter. Only a migration passes over their records. Immutable.
  */
 public final class Levels {
   public static final Levels PRODUCTION = new Levels();
@@ -34,10 +36,26 @@ public final class Levels {
       behind("storage daemon " + name, daemon.getVersion(), level).ifPresent(behind::add);
     }
     for (SessionRecord session : catalogue.sessions()) {
-      String name = "the mount on " + session.getHost() + ":" + session.getMountPoint();
-      behind(name, session.getVersion(), level).ifPresent(behind::add);
+      behind(name(session), session.getVersion(), level).ifPresent(behind::add);
     }
     return behind;
+  }
+
+  private static String name(SessionRecord session) {
+    return "the mount on " + session.getHost() + ":" + session.getMountPoint();
+  }
+
+  /** OK, unless the log has mounts that were never unmounted, and so may have unsent work. */
+  public static Reply checkUnmounted(Catalogue catalogue) {
+    List<String> mounts =
+        Stream.concat(catalogue.sessions().stream(), catalogue.courtesyStates().stream())
+            .map(Levels::name)
+            .distinct()
+            .toList();
+    return mounts.isEmpty()
+        ? Replies.OK
+        : Replies.failure(
+            ErrorCode.RESOURCE_BUSY, "not all mounts were unmounted: " + some(mounts));
   }
 
   /** Describes a process that reports this {@link Build}, unless it knows {@code level}. */
@@ -50,22 +68,29 @@ public final class Levels {
 
   /** The answer to a raise that these processes prevent. */
   public static Reply blocked(int level, List<String> behind) {
-    int named = Math.min(NAMED_MAX, behind.size());
     return Replies.failure(
         ErrorCode.CONFLICT,
-        "not all processes are ready for feature level "
-            + level
-            + ": "
-            + String.join(", ", behind.subList(0, named))
-            + (named < behind.size() ? ", and " + (behind.size() - named) + " more" : ""));
+        "not all processes are ready for feature level " + level + ": " + some(behind));
   }
 
-  Reply raise(KvTransaction state, int level) {
+  private static String some(List<String> all) {
+    int named = Math.min(NAMED_MAX, all.size());
+    return String.join(", ", all.subList(0, named))
+        + (named < all.size() ? ", and " + (all.size() - named) + " more" : "");
+  }
+
+  /** The raise that migrates a state. Processes that do not know the level are shut out. */
+  public static RaiseLevel forced(int level) {
+    return RaiseLevel.newBuilder().setLevel(level).setForced(true).build();
+  }
+
+  Reply raise(KvTransaction state, RaiseLevel raise) {
+    int level = raise.getLevel();
     Catalogue catalogue = new Catalogue(state);
     if (level <= catalogue.level()) {
       return Replies.OK;
     }
-    List<String> behind = behind(catalogue, level);
+    List<String> behind = raise.getForced() ? List.of() : behind(catalogue, level);
     if (!behind.isEmpty()) {
       return blocked(level, behind);
     }

@@ -164,7 +164,7 @@ public final class MasterState {
       case ADVANCE_ACCOUNTS ->
           AccountOperations.advance(state, operation.getAdvanceAccounts(), nowNs);
       case SET_HEAL_RATE -> setHealRate(state, operation.getSetHealRate().getBytesPerSecond());
-      case RAISE_LEVEL -> Levels.PRODUCTION.raise(state, operation.getRaiseLevel().getLevel());
+      case RAISE_LEVEL -> Levels.PRODUCTION.raise(state, operation.getRaiseLevel());
       case ADD_SET -> SetOperations.add(state, operation.getAddSet());
       case PUBLISH_SET -> SetOperations.publish(state, operation.getPublishSet());
       case DROP_SET -> SetOperations.drop(state, operation.getDropSet());

@@ -90,15 +90,13 @@ public final class MissingSets {
    *
    * @param nextInode of the backup
    */
-  static void onRestore(VolumeRecord.Builder volume, int level, long nextInode) {
-    if (level >= FeatureLevel.SIXTH) {
-      Map<Long, Long> bounds = new TreeMap<>();
-      volume.getFormerLossesList().forEach(loss -> bounds.put(loss.getSet(), loss.getBelowInode()));
-      volume.getLostSetsList().forEach(set -> bounds.put(set, nextInode));
-      volume.clearFormerLosses();
-      bounds.forEach((set, bound) ->
-          volume.addFormerLosses(FormerLoss.newBuilder().setSet(set).setBelowInode(bound)));
-    }
+  static void onRestore(VolumeRecord.Builder volume, long nextInode) {
+    Map<Long, Long> bounds = new TreeMap<>();
+    volume.getFormerLossesList().forEach(loss -> bounds.put(loss.getSet(), loss.getBelowInode()));
+    volume.getLostSetsList().forEach(set -> bounds.put(set, nextInode));
+    volume.clearFormerLosses();
+    bounds.forEach((set, bound) ->
+        volume.addFormerLosses(FormerLoss.newBuilder().setSet(set).setBelowInode(bound)));
     volume.clearLostSets();
   }
 

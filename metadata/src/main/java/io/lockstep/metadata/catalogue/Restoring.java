@@ -1,5 +1,6 @@
 package io.lockstep.metadata.catalogue;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvTransaction;
@@ -74,7 +75,10 @@ public final class Restoring {
     return timeNs / SECOND_NS * PER_SECOND + timeNs % SECOND_NS * PER_SECOND / SECOND_NS;
   }
 
+  /** A state below the oldest served feature level is migrated, too (P19). */
   public void apply(KvTransaction state, Namespace namespace) {
+    // First, so that all else meets a state that a backup right after a migration would have.
+    Levels.PRODUCTION.raise(state, Levels.forced(FeatureLevel.OLDEST_SERVED));
     Catalogue catalogue = new Catalogue(state);
     long nextInode = namespace.nextInode(state);
     InodeOrigins.onRestore(state, nextInode);
@@ -106,7 +110,7 @@ public final class Restoring {
       VolumeRecord.Builder restored =
           catalogue.volume(volume.getVolume()).toBuilder().clearUnpublished();
       Deletions.onRestore(restored);
-      MissingSets.onRestore(restored, catalogue.level(), nextInode);
+      MissingSets.onRestore(restored, nextInode);
       Catalogue.put(state, restored.build());
     }
     rescueTemporaryFiles(state, namespace);

@@ -190,7 +190,6 @@ final class Leadership {
   void start(KvReader state) {
     Catalogue catalogue = new Catalogue(state);
     List<VolumeRecord> all = catalogue.volumes();
-    upgrades.raiseIfNew(lasting.options().firstLevel());
     revoked.start(state);
     healBytesPerSecond = catalogue.healBytesPerSecond();
     catalogue.daemons().forEach(daemons::onRegistered);

@@ -1,20 +1,11 @@
 package io.lockstep.metadata.server;
 
-import io.lockstep.core.FeatureLevel;
-import io.lockstep.core.Limits;
-import io.lockstep.metadata.catalogue.Ownership;
 import io.lockstep.metadata.raft.MasterGroup;
 import io.lockstep.wire.master.MasterClient;
-import io.lockstep.wire.message.ApplyChanges;
-import io.lockstep.wire.message.GrantMessage;
-import io.lockstep.wire.message.LayoutChange;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
-import io.lockstep.wire.message.SessionKind;
-import io.lockstep.wire.posix.Layouts;
 import java.util.EnumSet;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /** The kinds of requests that a master serves, by the part that serves them. Immutable. */
 final class MasterRequests {
@@ -92,62 +83,11 @@ final class MasterRequests {
 
   private MasterRequests() {}
 
-  /** The feature level below which the request must not reach the log (P19). */
-  static int neededLevel(Request request) {
-    if (request.getAdvanceMirror().getLostBase() != 0
+  /** Whether the request must not reach the log below feature level 7 (P19). */
+  static boolean needsSeventhLevel(Request request) {
+    return request.getAdvanceMirror().getLostBase() != 0
         || request.hasReportTally()
-        || request.getRefreshInodes().getTalliesCount() > 0) {
-      return FeatureLevel.SEVENTH;
-    }
-    if (request.hasSetQuota()
-        || request.hasChangeMirror()
-        || request.getOpenSession().getKind() != SessionKind.PLAIN_SESSION
-        || request.getCreateToken().getGrantsList().stream().anyMatch(GrantMessage::getMirror)) {
-      return FeatureLevel.SIXTH;
-    }
-    if (request.getSetAttributes().hasFlags()
-        || request.getSetAttributes().getLeaseEnded()
-        || request.hasGiveUpSets()
-        || request.getOpenSession().getReclaimRight() != 0
-        || request.getApplyChanges().getChangesList().stream()
-            .anyMatch(ApplyChanges.Change::hasCaughtUp)
-        || namesClass(request)
-        || needsLargerLayouts(request)) {
-      return FeatureLevel.FOURTH;
-    }
-    return needsThirdLevel(request) ? FeatureLevel.THIRD : FeatureLevel.FIRST;
-  }
-
-  /**
-   * Whether it would bring a provisioner, an owner, segments or an exclusive mount into the log
-   * (P19).
-   */
-  private static boolean needsThirdLevel(Request request) {
-    return request.getOpenSession().getExclusive()
-        || request.hasAddSegment()
-        || request.getSetAttributes().hasLayout()
-        || request.getCloneSnapshot().hasOptions()
-        || Ownership.provisions(request.getCreateToken().getGrantsList())
-        || Stream.of(
-                request.getCreateVolume().getOptions(), request.getConfigureVolume().getOptions())
-            .anyMatch(
-                options -> options.hasOwner() || options.hasSource() || options.hasSegmentBytes());
-  }
-
-  private static boolean namesClass(Request request) {
-    return request.getConfigureDaemon().hasDiskClass()
-        || request.getCreateVolume().getOptions().hasDiskClass()
-        || request.getConfigureVolume().getOptions().hasDiskClass()
-        || request.getCloneSnapshot().getOptions().hasDiskClass();
-  }
-
-  /** Whether it would bring a cut, or a file beyond the size of one piece, into the log (P19). */
-  private static boolean needsLargerLayouts(Request request) {
-    LayoutChange change = request.getSetAttributes().getLayout();
-    return change.getCut()
-        || Layouts.needsFourthLevel(change.getLayout())
-        || (change.hasLayout() && request.getSetAttributes().getSize() > Limits.FILE_BYTES_MAX)
-        || request.getAddSegment().getOffset() >= Limits.FILE_BYTES_MAX;
+        || request.getRefreshInodes().getTalliesCount() > 0;
   }
 
   static Set<BodyCase> all() {

@@ -83,7 +83,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>To use it, construct it, pass requests to {@link #serving}, and call {@link #start}. It
  * answers NOT_LEADER until it leads and has executed all entries that were committed before. {@link
- * #close} ends it.
+ * #close} ends it. Below {@link FeatureLevel#OLDEST_SERVED}, a leader only offers its {@link
+ * Migration}.
  *
  * <p>If the log or the store fails, the master cannot continue. It calls the failure handler, which
  * must stop the process (I11).
@@ -129,6 +130,9 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   // Null while this master does not lead. Confined to the master agent.
   private @Nullable Leadership lead;
   private @Nullable Control control;
+
+  /** Takes the place of the lead below the oldest served level. Set on the master agent. */
+  private volatile @Nullable Migration migration;
 
   private volatile String address = "";
   private volatile long lockdTerm;
@@ -338,15 +342,18 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     commit.submit(LogOperation.newBuilder().setSetAuthority(authority), then::accept);
   }
 
-  /** Waits until this master leads and serves. Returns false on a timeout or if it is closed. */
+  /**
+   * Waits until this master leads, and either serves or awaits its {@link Migration}. Returns false
+   * on a timeout or if it is closed.
+   */
   public boolean awaitLeading(long timeoutNs) throws InterruptedException {
     long left = timeoutNs;
     leadLock.lock();
     try {
-      while (!leading && left > 0 && !closed) {
+      while (!leading && migration == null && left > 0 && !closed) {
         left = led.awaitNanos(left);
       }
-      return leading;
+      return leading || (migration != null && !closed);
     } finally {
       leadLock.unlock();
     }
@@ -407,8 +414,10 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       return;
     }
     payload.release();
-    int neededLevel = MasterRequests.neededLevel(request);
-    if (StaleReads.serves(request)) {
+    Migration awaited = migration;
+    if (awaited != null) {
+      awaited.onRequest(request, responder);
+    } else if (StaleReads.serves(request)) {
       staleReads.onRequest(request, responder);
     } else if (!leading
         || (request.getSession() != 0
@@ -419,10 +428,9 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
       lasting.queries().onQuery(request, mutations.inOrder(request, responder));
     } else if (request.getSnapshot() != 0) {
       responder.fail(ErrorCode.READ_ONLY, "a snapshot cannot be changed");
-    } else if (neededLevel > FeatureLevel.FIRST && raft.level() < neededLevel) {
+    } else if (MasterRequests.needsSeventhLevel(request) && raft.level() < FeatureLevel.SEVENTH) {
       responder.fail(
-          ErrorCode.NOT_SUPPORTED,
-          "this needs feature level %d: run lockstep cluster upgrade".formatted(neededLevel));
+          ErrorCode.NOT_SUPPORTED, "this needs feature level 7: run lockstep cluster upgrade");
     } else if (MasterRequests.MUTATIONS.contains(kind) && kind != BodyCase.ADD_SEGMENT) {
       mutations.onRequest(request, responder);
     } else if (kind == BodyCase.CLOSE_INODES) {
@@ -458,11 +466,12 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
 
   /** Answers a request whose session is not open on this master. */
   private void refuseSession(Request request, Responder responder) {
-    responder.reply(
-        leading
-            ? Replies.failure(
-                ErrorCode.SESSION_ENDED, "session " + request.getSession() + " has ended")
-            : notLeader(request));
+    Migration awaited = migration;
+    if (leading) {
+      responder.fail(ErrorCode.SESSION_ENDED, "session " + request.getSession() + " has ended");
+    } else {
+      responder.reply(awaited == null ? notLeader(request) : awaited.refusal(responder.peer()));
+    }
   }
 
   /** Daemons that look for a leader also tell which log may be elected (P30). */
@@ -537,7 +546,6 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             .setClient(peer.holder().name())
             .clearGrants()
             .addAllGrants(mounting(peer))
-            .setSnapshot(raft.level() < FeatureLevel.SIXTH ? "" : asked.getSnapshot())
             .build();
     Growth growth = lead.growth;
     lead.admission.admit(
@@ -672,22 +680,51 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
         return;
       }
       endLead();
-      lead = new Leadership(lasting);
-      control = new Control(lead);
-      lead.start(now);
+      Catalogue catalogue = new Catalogue(now);
+      Runnable again = () -> withState(later -> beginLead(begun, later));
+      if (catalogue.level() >= FeatureLevel.OLDEST_SERVED) {
+        lead = new Leadership(lasting);
+        control = new Control(lead);
+        lead.start(now);
+        announceLead(/* serves= */ true);
+        LOG.info("this master leads cluster {}", Long.toHexString(raft.cluster()));
+      } else if (isNew(catalogue)) {
+        raiseToFirstLevel(again);
+      } else {
+        migration = new Migration(lasting, catalogue.level(), again);
+        announceLead(/* serves= */ false);
+        LOG.warn("{}", FeatureLevel.tooLow("the cluster", catalogue.level()));
+      }
+    }
 
+    /** A cluster that has never served has nothing to migrate. */
+    private boolean isNew(Catalogue catalogue) {
+      return catalogue.lockdTerm() == 0 && catalogue.daemons().isEmpty();
+    }
+
+    private void raiseToFirstLevel(Runnable again) {
+      LogOperation.Builder raise = LogOperation.newBuilder();
+      raise.getRaiseLevelBuilder().setLevel(lasting.options().firstLevel());
+      commit.submit(raise, reply -> agent.schedule(Replies.isOk(reply) ? 0 : WATCH_NS, again));
+    }
+
+    private void announceLead(boolean serves) {
       leadLock.lock();
       try {
-        leading = !closed;
+        leading = serves && !closed;
         led.signalAll();
       } finally {
         leadLock.unlock();
       }
-      LOG.info("this master leads cluster {}", Long.toHexString(raft.cluster()));
     }
 
     private void endLead() {
       leading = false;
+      Migration awaited = migration;
+      if (awaited != null) {
+        migration = null;
+        awaited.close();
+      }
       if (lead != null) {
         lead.close();
         lead = null;

@@ -38,6 +38,7 @@ public record MetadataServerOptions(
   public MetadataServerOptions {
     Check.that(queryThreads > 0, "query threads: %d", queryThreads);
     Check.that(entriesInFlightMax > 0, "entries in flight: %d", entriesInFlightMax);
+    Check.that(firstLevel >= FeatureLevel.OLDEST_SERVED, "first level: %d", firstLevel);
   }
 
   /** A new cluster begins at the highest feature level. */

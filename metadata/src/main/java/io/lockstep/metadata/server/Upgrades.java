@@ -2,7 +2,7 @@ package io.lockstep.metadata.server;
 
 import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.metadata.catalogue.Catalogue;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Levels;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.wire.PeerDirectory;
@@ -14,7 +14,6 @@ import io.lockstep.wire.message.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -49,23 +48,25 @@ final class Upgrades {
     this.own = own;
   }
 
-  /** Called before a new leader serves. A cluster that has never served begins at {@code level}. */
-  void raiseIfNew(int level) {
-    boolean fresh = Objects.equals(context.catalogue(Catalogue::lockdTerm), 0L);
-    if (fresh) {
-      raise(level, _ -> {});
-    }
-  }
-
   void raise(int level, Consumer<Reply> then) {
     if (level <= context.level()) {
       then.accept(Replies.OK);
       return;
     }
+    RaiseLevel raise = RaiseLevel.newBuilder().setLevel(level).build();
+    askMasters(answers -> decide(raise, answers, then));
+  }
+
+  /** Raises to the highest level. Only a master that answers with an older version prevents it. */
+  void migrate(Consumer<Reply> then) {
+    askMasters(answers -> decide(Levels.forced(FeatureLevel.HIGHEST), answers, then));
+  }
+
+  private void askMasters(Consumer<Map<String, Reply>> then) {
     Map<String, String> asked = otherMasters.get();
     Map<String, Reply> answers = new TreeMap<>();
     if (asked.isEmpty()) {
-      decide(level, answers, then);
+      then.accept(answers);
     }
     asked.forEach((name, address) ->
         ask(
@@ -73,7 +74,7 @@ final class Upgrades {
             reply -> {
               answers.put(name, reply);
               if (answers.size() == asked.size()) {
-                decide(level, answers, then);
+                then.accept(answers);
               }
             }));
   }
@@ -86,8 +87,12 @@ final class Upgrades {
     OtherMasters.ask(peers, address, context, then);
   }
 
-  private void decide(int level, Map<String, Reply> answers, Consumer<Reply> then) {
-    List<String> others = context.catalogue(all -> Levels.PRODUCTION.behind(all, level));
+  private void decide(RaiseLevel raise, Map<String, Reply> answers, Consumer<Reply> then) {
+    int level = raise.getLevel();
+    List<String> others =
+        raise.getForced()
+            ? List.of()
+            : context.catalogue(all -> Levels.PRODUCTION.behind(all, level));
     if (others == null) {
       then.accept(Replies.failure(ErrorCode.CLOSING, "this master is stopping"));
       return;
@@ -101,7 +106,7 @@ final class Upgrades {
       String master = name.startsWith("master") ? name : "master " + name;
       if (said.getSelf().equals(name)) {
         Levels.behind(master, said.getVersion(), level).ifPresent(behind::add);
-      } else {
+      } else if (!raise.getForced()) {
         behind.add(master + " does not answer");
       }
     }
@@ -111,7 +116,6 @@ final class Upgrades {
       return;
     }
     LOG.info("raising the feature level to {}", level);
-    context.log(
-        LogOperation.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(level)), then);
+    context.log(LogOperation.newBuilder().setRaiseLevel(raise), then);
   }
 }

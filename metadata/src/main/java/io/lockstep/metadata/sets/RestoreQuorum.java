@@ -53,20 +53,19 @@ public record RestoreQuorum(
 
   /**
    * The members with which the set goes on. A member that was given up leaves, because it may be
-   * newer than the set. No run of a daemon has incarnation 0.
+   * newer than the set. No run of a daemon has incarnation 0. A member out of step gets a new id,
+   * which means a heal in full (P30): only the lost log could tell whether marks suffice.
    *
    * @param lastId the highest member id that the backup knows
-   * @param renumbers whether daemons know that a new id means a heal in full (P30). Only the lost
-   *     log could tell whether marks suffice.
    */
-  public List<Member> members(int lastId, boolean renumbers) {
+  public List<Member> members(int lastId) {
     int id = newest.members().stream().mapToInt(Member::id).reduce(lastId, Math::max);
     List<Member> next = new ArrayList<>();
     for (Member member : newest.members()) {
       if (judge(member) == Verdict.SOURCE) {
         next.add(member.with(MemberMode.RW, 0));
       } else if (judge(member) == Verdict.HEAL) {
-        next.add(new Member(renumbers ? ++id : member.id(), member.daemon(), MemberMode.ERR, 0));
+        next.add(new Member(++id, member.daemon(), MemberMode.ERR, 0));
       }
     }
     next.sort(Comparator.comparingInt(Member::id));

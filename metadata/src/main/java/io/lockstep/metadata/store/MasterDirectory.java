@@ -13,6 +13,7 @@ import java.security.SecureRandom;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -224,6 +225,14 @@ public final class MasterDirectory implements AutoCloseable {
       new DamageNotes(path).onMended("file " + file + " was damaged or lost");
       held.check();
     }
+  }
+
+  /** The feature level of a directory that is not open; empty if it has no sound identity. */
+  public static OptionalInt levelOf(Path path) throws IOException {
+    Path file = path.resolve("identity");
+    return MasterIdentity.isLost(file)
+        ? OptionalInt.empty()
+        : OptionalInt.of(MasterIdentity.decode(file).level());
   }
 
   /** The cluster to which a master's directory belongs; 0 if no master has started there yet. */

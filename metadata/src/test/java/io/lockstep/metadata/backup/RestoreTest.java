@@ -201,10 +201,10 @@ class RestoreTest {
   }
 
   @Test
-  void backupAndRestoredDirectoryHaveTheLevelAsTheirFormat() throws IOException {
+  void backupOfALevelThatIsNotServedIsMigrated() throws IOException {
     assertThat(backup[11]).isEqualTo((byte) 2);
     restore(backup, false, NOW);
-    assertThat(data.resolve("identity")).content().startsWith("lockstep-master 2\n");
+    assertThat(data.resolve("identity")).content().startsWith("lockstep-master 6\n");
   }
 
   @Test

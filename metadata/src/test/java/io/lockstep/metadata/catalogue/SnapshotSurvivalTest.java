@@ -156,7 +156,7 @@ class SnapshotSurvivalTest {
           .clearReadyEpochs()
           .clearReadyStamp();
       Catalogue.put(state, VOLUME, all.build());
-      Levels.PRODUCTION.raise(state, FeatureLevel.FOURTH);
+      Levels.PRODUCTION.raise(state, Levels.forced(FeatureLevel.FOURTH));
       state.put(Keys.of(Tables.STAMP), Keys.numbers(STAMP));
       SetRecord.Builder set = catalogue.set(SET).toBuilder();
       set.getConfigBuilder().setEpoch(EPOCH);

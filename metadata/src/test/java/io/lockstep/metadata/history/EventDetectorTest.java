@@ -8,8 +8,6 @@ import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.catalogue.EventTable;
 import io.lockstep.metadata.catalogue.Restoring;
-import io.lockstep.metadata.kv.KvTransaction;
-import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Usage;
 import io.lockstep.wire.message.BackupRow;
@@ -304,10 +302,5 @@ class EventDetectorTest extends HistoryCase {
     EventRow event = news().get(0);
     assertThat(event.getText()).contains("restored", "2 h");
     assertThat(event.getId()).isGreaterThan(laterMs + 60_000);
-
-    KvTransaction ofFirstLevel = new MemoryKvStore().begin();
-    restoring.apply(ofFirstLevel, new Namespace());
-    assertThat(EventTable.list(ofFirstLevel, ListEvents.getDefaultInstance(), laterMs).getCursor())
-        .isZero();
   }
 }

@@ -98,6 +98,10 @@ abstract class MasterRig {
   /** Starts the master, waits for its lead, and registers the daemons. */
   final void start() throws IOException {
     server.start();
+    awaitService();
+  }
+
+  final void awaitService() {
     term = result(lockd.firstTerm);
     until("the master leads", server::isLeading);
     daemons.forEach(daemon -> ok(daemon.registration()));

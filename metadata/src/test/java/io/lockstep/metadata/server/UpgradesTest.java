@@ -43,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 class UpgradesTest {
   private static final Build NEW = Build.current("0.2.0");
   private static final Request RAISE =
-      Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(2)).build();
+      Request.newBuilder().setRaiseLevel(RaiseLevel.newBuilder().setLevel(7)).build();
   private static final Request STATUS =
       Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()).build();
 
@@ -161,6 +161,25 @@ class UpgradesTest {
     isRefused(2, "master m2 does not answer");
   }
 
+  private Reply migrate() {
+    List<Reply> replies = new ArrayList<>();
+    new Upgrades(context(), log::otherMasters, this::master, NEW).migrate(replies::add);
+    agent.advance(1);
+    return replies.getFirst();
+  }
+
+  @Test
+  void migrationOfThreeMastersWaitsForAnOlderOneButNotForAnAbsentOne() {
+    running.put("m3", new Build("0.6.0", FeatureLevel.SIXTH).text());
+    assertThat(migrate().getMessage()).endsWith("master m3 runs version 0.6.0");
+    assertThat(entries).isEmpty();
+
+    running.remove("m3");
+    assertThat(migrate()).isEqualTo(Replies.OK);
+    assertThat(entries).hasSize(1);
+    assertThat(log.level()).isEqualTo(FeatureLevel.HIGHEST);
+  }
+
   @Test
   void masterThatJoinsMeanwhilePreventsTheRaise() {
     whileAsked = () -> masters.put("m4", "m4");
@@ -198,26 +217,26 @@ class UpgradesTest {
   void clusterKeepsItsLevelUntilTheRaiseAndThenRefusesOlderSoftware(@TempDir Path directory)
       throws Exception {
     PeerIdentity older =
-        new PeerIdentity(Role.ADMIN, Holder.OF_SECRET, "test", 0, 0, null, 0, push -> true, 1);
-    new MasterFixture(options(directory).withFirstLevel(1), 0).close();
+        new PeerIdentity(Role.ADMIN, Holder.OF_SECRET, "test", 0, 0, null, 0, push -> true, 6);
+    new MasterFixture(options(directory).withFirstLevel(6), 0).close();
     try (MasterFixture master = new MasterFixture(options(directory), 1)) {
       assertThat(
               Await.join(MasterRig.send(master.server, STATUS, older))
                   .getClusterStatus()
                   .getLevel())
-          .isEqualTo(1);
-      assertThat(directory.resolve("identity")).content().startsWith("lockstep-master 1");
+          .isEqualTo(6);
+      assertThat(directory.resolve("identity")).content().startsWith("lockstep-master 6");
 
       master.ok(RAISE);
 
       assertThat(Await.join(MasterRig.send(master.server, STATUS, older)).getMessage())
           .endsWith("use a newer lockstep");
-      assertThat(directory.resolve("identity")).content().startsWith("lockstep-master 2");
+      assertThat(directory.resolve("identity")).content().startsWith("lockstep-master 7");
       Request checkpoint =
           Request.newBuilder()
               .setOpenCheckpoint(OpenCheckpoint.newBuilder().setMinIndex(1))
               .build();
-      assertThat(master.ok(checkpoint).getOpenCheckpoint().getLevel()).isEqualTo(2);
+      assertThat(master.ok(checkpoint).getOpenCheckpoint().getLevel()).isEqualTo(7);
     }
   }
 
@@ -225,12 +244,12 @@ class UpgradesTest {
   @Test
   void clusterFollowsADaemonWhoseDirectoryHasAHigherLevel(@TempDir Path directory)
       throws Exception {
-    try (MasterFixture master = new MasterFixture(options(directory).withFirstLevel(1), 1)) {
+    try (MasterFixture master = new MasterFixture(options(directory).withFirstLevel(6), 1)) {
       Request.Builder registration = master.daemons.get(0).registration().toBuilder();
-      registration.getRegisterDaemonBuilder().setLevel(2);
+      registration.getRegisterDaemonBuilder().setLevel(7);
       master.ok(registration.build());
       Await.until(
-          "the level is raised", () -> master.ok(STATUS).getClusterStatus().getLevel() == 2);
+          "the level is raised", () -> master.ok(STATUS).getClusterStatus().getLevel() == 7);
     }
   }
 }

@@ -2,7 +2,9 @@ package io.lockstep.metadata.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Times;
 import io.lockstep.metadata.catalogue.Restoring;
@@ -14,6 +16,7 @@ import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.metadata.sets.ControllerTimes;
 import io.lockstep.wire.message.LogEntry;
+import io.lockstep.wire.message.LogOperation;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -111,7 +114,12 @@ final class VirtualMaster extends MasterRig {
     if (keepsHistory) {
       server.keepingHistory(server);
     }
-    start();
+    server.start();
+    agent.pass(0);
+    // Otherwise it awaits its migration.
+    if (log.level() >= FeatureLevel.OLDEST_SERVED) {
+      awaitService();
+    }
     agent.schedule(0, this::keepBeating);
   }
 
@@ -129,6 +137,24 @@ final class VirtualMaster extends MasterRig {
   /** The next run of this master, which has only the log. Its daemons are new, and empty. */
   VirtualMaster restarted(Times times) throws IOException {
     return restarted(times, state -> {});
+  }
+
+  /** The same on the log that an older release, and its daemons and mounts, would have left. */
+  VirtualMaster restartedAfterRelease(int level) throws IOException {
+    String version = new Build("old", level).text();
+    log.entries.replaceAll(entry -> {
+      LogEntry.Builder old = entry.toBuilder().setVersion(level);
+      for (LogOperation.Builder operation : old.getOperationsBuilderList()) {
+        switch (operation.getBodyCase()) {
+          case RAISE_LEVEL -> operation.getRaiseLevelBuilder().setLevel(level);
+          case REGISTER_DAEMON -> operation.getRegisterDaemonBuilder().setVersion(version);
+          case OPEN_SESSION -> operation.getOpenSessionBuilder().setVersion(version);
+          default -> {}
+        }
+      }
+      return old.build();
+    });
+    return restarted(SHORT_LIVES);
   }
 
   /** The same from a backup of the present state. */

@@ -88,7 +88,7 @@ class RestoreQuorumTest {
 
     String decision =
         quorum.daemons(Verdict.WAIT).isEmpty()
-            ? quorum.members(7, true).stream()
+            ? quorum.members(7).stream()
                 .map(member -> member.id() + "=" + member.mode())
                 .collect(Collectors.joining(" "))
             : quorum.daemons(Verdict.WAIT).stream()

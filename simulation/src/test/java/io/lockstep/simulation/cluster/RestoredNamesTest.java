@@ -81,7 +81,7 @@ class RestoredNamesTest {
           DELETED; NameRemoval; if (files.isEmpty()); if (true)
           OPENED; RestoredObjects; if (gone.deleted.isEmpty()); if (true)
           CUT; RestoredObjects; new GoneObjects(namespace, secondPass); new GoneObjects(namespace, true)
-          HEAD_STAYS; GoneObjects; level < FeatureLevel.FOURTH; true
+          HEAD_STAYS; GoneObjects; offset >= file.getSize(); true
           """)
   void mutantIsCaught(Scene scene, String type, String right, String wrong) {
     Patch.of("io.lockstep.metadata.server.sets." + type, right, wrong)

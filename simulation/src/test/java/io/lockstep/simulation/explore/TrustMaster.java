@@ -197,7 +197,7 @@ final class TrustMaster {
       return false;
     }
     long epoch = Math.max(set.getRestoredEpoch(), found + EpochJumps.LENGTH);
-    List<Member> members = quorum.members(set.getLastMember(), true);
+    List<Member> members = quorum.members(set.getLastMember());
     log(new SetConfig(1, epoch, newest.minReplicas(), false, 0, members));
     set =
         set.toBuilder()

@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.UUID;
 
 /**
@@ -98,12 +99,7 @@ public final class StorageDirectory implements AutoCloseable {
     }
     DirectoryLock held = null;
     try {
-      held = DirectoryLock.tryLock(root);
-      if (held == null) {
-        throw new Outcome(
-            ErrorCode.RESOURCE_BUSY,
-            "data directory " + root + " is in use by another running daemon");
-      }
+      held = lock(root);
       StorageDirectory opened = openLocked(root, held, expectedCluster, expectedDaemon, fresh);
       held = null;
       return opened;
@@ -123,7 +119,11 @@ public final class StorageDirectory implements AutoCloseable {
     int level = FeatureLevel.OLDEST_SERVED;
     if (Files.exists(identity)) {
       ByteBuffer content = identity(identity);
-      level = FeatureLevel.of(Checksummed.version(Files.readAllBytes(identity)) - ABOVE_LEVEL);
+      level = levelIn(identity);
+      if (level < FeatureLevel.OLDEST_SERVED) {
+        throw new Outcome(
+            ErrorCode.WRONG_VERSION, FeatureLevel.tooLow("data directory " + root, level));
+      }
       cluster = content.getLong();
       daemon = new UUID(content.getLong(), content.getLong());
       checkExpected(root, cluster, daemon, expectedCluster, expectedDaemon);
@@ -143,7 +143,7 @@ public final class StorageDirectory implements AutoCloseable {
       cluster = cluster == 0 ? expectedCluster : cluster;
       DurableFiles.replace(identity, identityFile(cluster, daemon, level));
     }
-    long incarnation = lastIncarnation(root, level) + 1;
+    long incarnation = lastIncarnation(root) + 1;
     storeIncarnation(root, incarnation);
     return new StorageDirectory(root, held, daemon, cluster, incarnation, level);
   }
@@ -157,6 +157,50 @@ public final class StorageDirectory implements AutoCloseable {
 
   private static ByteBuffer identity(Path file) throws IOException, Outcome {
     return Checksummed.read(file, IDENTITY_KIND, FeatureLevel.HIGHEST + ABOVE_LEVEL);
+  }
+
+  private static int levelIn(Path identity) throws IOException {
+    return FeatureLevel.of(Checksummed.version(Files.readAllBytes(identity)) - ABOVE_LEVEL);
+  }
+
+  /** The feature level of a directory that is not open; empty if it has no sound identity. */
+  public static OptionalInt levelOf(Path root) {
+    try {
+      Path file = root.resolve(IDENTITY);
+      identity(file);
+      return OptionalInt.of(levelIn(file));
+    } catch (IOException | Outcome _) {
+      // Opening the directory makes an identity, or says what is wrong.
+      return OptionalInt.empty();
+    }
+  }
+
+  /**
+   * Lets {@link #open} accept a directory from below the oldest served level. Call it only when its
+   * cluster has reached that level (P19). It replaces the identity in one step, and nothing else:
+   * the readers of all older formats remain, and a missing stamp or tally counts as the first one.
+   */
+  public static void migrate(Path root) throws Outcome {
+    try (DirectoryLock held = lock(root)) {
+      Path file = root.resolve(IDENTITY);
+      if (levelIn(file) < FeatureLevel.OLDEST_SERVED) {
+        DurableFiles.replace(
+            file, identityFile(clusterOf(root), daemonOf(root), FeatureLevel.OLDEST_SERVED));
+      }
+      held.check();
+    } catch (IOException e) {
+      throw unusable(root, "cannot be written", e);
+    }
+  }
+
+  private static DirectoryLock lock(Path root) throws IOException, Outcome {
+    DirectoryLock held = DirectoryLock.tryLock(root);
+    if (held == null) {
+      throw new Outcome(
+          ErrorCode.RESOURCE_BUSY,
+          "data directory " + root + " is in use by another running daemon");
+    }
+    return held;
   }
 
   /** The cluster that a data directory belongs to; 0 if it has not joined one yet. */
@@ -203,7 +247,7 @@ public final class StorageDirectory implements AutoCloseable {
             + ": use another directory or the right master");
   }
 
-  private static long lastIncarnation(Path root, int level) throws IOException, Outcome {
+  private static long lastIncarnation(Path root) throws IOException, Outcome {
     Path file = root.resolve(INCARNATION);
     if (!Files.exists(file)) {
       return 0;
@@ -211,7 +255,7 @@ public final class StorageDirectory implements AutoCloseable {
     try {
       return Checksummed.read(file, INCARNATION_KIND, VERSION).getLong();
     } catch (Outcome e) {
-      if (e.code() != ErrorCode.CORRUPT || level < FeatureLevel.FOURTH) {
+      if (e.code() != ErrorCode.CORRUPT) {
         throw e;
       }
       // The master takes the directory for an old copy, and tells it the number (P30).

@@ -3,7 +3,6 @@ package io.lockstep.storage.server;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -205,11 +204,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
         new DamageNote(data.database()).check();
         daemon = open(assembly, data, parts.rows().open(data.database()), parts, onFatal);
       } catch (DamagedDatabase e) {
-        String text = "the database is damaged: " + e.getMessage().replace("\n", ". ");
-        if (data.level() < FeatureLevel.FIFTH) {
-          throw new Outcome(ErrorCode.CORRUPT, text);
-        }
-        LOG.error("{}", text);
+        LOG.error("the database is damaged: {}", e.getMessage().replace("\n", ". "));
         daemon = open(assembly, data, new NoRows(e.getMessage()), parts, onFatal);
       }
       return daemon;
@@ -414,7 +409,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       disk.close();
     }
     // A run that the master has not accepted may be an old copy with the number of another (P30).
-    if (durable && registered && !failed && context.data().level() >= FeatureLevel.FOURTH) {
+    if (durable && registered && !failed) {
       noteOrderlyStop();
     }
     context.db().close();

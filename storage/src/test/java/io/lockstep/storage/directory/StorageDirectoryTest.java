@@ -9,6 +9,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.storage.rows.Checksummed;
 import io.lockstep.storage.store.DiskSpace;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
@@ -92,14 +93,14 @@ class StorageDirectoryTest {
     Path identity = root.resolve("identity");
     try (StorageDirectory directory = open(0, null)) {
       directory.joinCluster(7);
-      assertThat(Checksummed.version(Files.readAllBytes(identity))).isEqualTo(2);
-      directory.raiseLevel(FeatureLevel.SECOND);
+      assertThat(Checksummed.version(Files.readAllBytes(identity))).isEqualTo(7);
+      directory.raiseLevel(FeatureLevel.SEVENTH);
     }
     try (StorageDirectory directory = open(7, null)) {
-      directory.raiseLevel(FeatureLevel.FIRST);
-      assertThat(directory.level()).isEqualTo(FeatureLevel.SECOND);
+      directory.raiseLevel(FeatureLevel.SIXTH);
+      assertThat(directory.level()).isEqualTo(FeatureLevel.SEVENTH);
     }
-    assertThat(Checksummed.version(Files.readAllBytes(identity))).isEqualTo(3);
+    assertThat(Checksummed.version(Files.readAllBytes(identity))).isEqualTo(8);
   }
 
   /** A placement must not prefer the daemon whose disk is gone. */
@@ -121,14 +122,32 @@ class StorageDirectoryTest {
   }
 
   @Test
-  void directoryOfTheFirstFormatIsAcceptedAndThenRefusedByOlderDaemons(@TempDir Path old)
-      throws Exception {
-    Files.write(old.resolve("identity"), Checksummed.file("STID", 1, new byte[24]));
-    Files.write(old.resolve("incarnation"), Checksummed.file("STIN", 1, new byte[8]));
-    StorageDirectory.open(old, 0, null, new UUID(1, 2)).close();
-    byte[] raised = Files.readAllBytes(old.resolve("incarnation"));
-    assertThatThrownBy(() -> Checksummed.content(raised, "STIN", 1, "incarnation"))
-        .hasMessageContaining("use a newer Lockstep");
+  void directoryOfTheFirstFormatIsLeftAloneUntilItIsMigrated(@TempDir Path old) throws Exception {
+    byte[] owner = ByteBuffer.allocate(24).putLong(7).putLong(1).putLong(2).array();
+    byte[] identity = Checksummed.file("STID", 1, owner);
+    byte[] incarnation = Checksummed.file("STIN", 1, ByteBuffer.allocate(8).putLong(4).array());
+    Files.write(old.resolve("identity"), identity);
+    Files.write(old.resolve("incarnation"), incarnation);
+
+    refused(
+        () -> StorageDirectory.open(old, 0, null, FRESH),
+        ErrorCode.WRONG_VERSION,
+        FeatureLevel.TWO_WAYS);
+    assertThat(old.resolve("identity")).hasBinaryContent(identity);
+    assertThat(old.resolve("incarnation")).hasBinaryContent(incarnation);
+    assertThat(StorageDirectory.levelOf(old)).hasValue(FeatureLevel.FIRST);
+
+    // What a crash in the middle of an earlier migration leaves.
+    Files.write(old.resolve("identity.tmp"), new byte[3]);
+    StorageDirectory.migrate(old);
+    try (StorageDirectory directory = StorageDirectory.open(old, 7, new UUID(1, 2), FRESH)) {
+      assertThat(directory.level()).isEqualTo(FeatureLevel.OLDEST_SERVED);
+      assertThat(directory.incarnation()).isEqualTo(5);
+      directory.raiseLevel(FeatureLevel.HIGHEST);
+      refused(() -> StorageDirectory.migrate(old), ErrorCode.RESOURCE_BUSY, "in use");
+    }
+    StorageDirectory.migrate(old);
+    assertThat(StorageDirectory.levelOf(old)).hasValue(FeatureLevel.HIGHEST);
   }
 
   @Test

@@ -1,12 +1,16 @@
 package io.lockstep.system.releases;
 
+import static io.lockstep.core.FeatureLevel.HIGHEST;
 import static io.lockstep.core.Need.FUSE;
 import static io.lockstep.core.Need.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.Await;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Needs;
 import io.lockstep.metadata.backup.Restore;
+import io.lockstep.metadata.store.MasterDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.system.files.SegmentsIT;
 import io.lockstep.system.rig.ClusterCase;
 import io.lockstep.system.rig.FakeClock;
@@ -37,7 +41,7 @@ import tools.jackson.databind.ObjectMapper;
  * What a release has stored opens whole, and answers with the JSON keys and metrics of that
  * release. Each cluster was killed while one file was dirty, and one daemon had missed a write. The
  * script {@code stored-cluster} has made them, and has put what that release showed into {@code
- * expected}.
+ * expected}. Except in the first test, the quickstart migrates what is below feature level 6.
  */
 @Tag("long")
 @Needs({ROOT, FUSE})
@@ -76,9 +80,41 @@ class StoredClustersIT extends ClusterCase {
   }
 
   @Test
-  void clusterWithOneMaster() throws Exception {
+  void clusterWithOneMasterIsMigratedWhileADaemonIsAway() throws Exception {
     unpack("0864a65");
+    String stored = storageFiles();
+    cluster.startDaemons(1, 2);
+    for (String command : List.of("cluster status", "volume list", "doctor --no-fuse")) {
+      fails(FeatureLevel.TWO_WAYS, command.split(" "));
+    }
+    succeeds("master", "list");
+    fails("not all mounts were unmounted: the mount on ", "cluster", "upgrade");
+    assertThat(storageFiles()).isEqualTo(stored);
+    assertThat(MasterDirectory.levelOf(cluster.directory().data(TestCluster.MASTER))).hasValue(1);
+
+    assertThat(succeeds("cluster", "upgrade", "--force").out()).contains("now at feature level");
+
+    Await.until("the daemons follow", () -> level(1) == HIGHEST && level(2) == HIGHEST);
+    assertThat(level(3)).isEqualTo(1);
     growsInSegments(opensWhole());
+    assertThat(level(3)).isEqualTo(HIGHEST);
+  }
+
+  private int level(int daemon) {
+    return StorageDirectory.levelOf(cluster.directory().data(TestCluster.storage(daemon)))
+        .orElseThrow();
+  }
+
+  private String storageFiles() throws IOException {
+    return TestCluster.shell(
+        "cd \"$1\"; find storage-[123] -printf '%p %s %m %T@\\n' | sort", cluster.top());
+  }
+
+  private static void fails(String reason, String... words) {
+    TestCluster.Said said = cluster.ask(words);
+    assertThat(said.exitCode()).as(said.out() + said.err()).isEqualTo(1);
+    assertThat(said.out() + said.err()).containsIgnoringWhitespaces(reason);
+    System.out.print(said.out() + said.err());
   }
 
   /** Its largest file goes on in segments, without a conversion. */

@@ -127,15 +127,23 @@ final class MachineCommands {
 
     /**
      * Starts the daemons, and then the mounts, which come even if a daemon fails or has to wait.
+     * Prints the processes, or what they wait for, and returns the exit code.
      */
-    void start(ClusterDirectory of) throws IOException, UserError {
+    int start(ClusterDirectory of, OutputOptions output) throws IOException, UserError {
       try {
         machine(of).start();
       } catch (UserError e) {
         mounts(of).startLater();
         throw e;
       }
+      Optional<String> advice = machine(of).migrationAdvice();
+      if (advice.isPresent()) {
+        mounts(of).startLater();
+        progress().accept("the daemons have started, and wait: " + advice.get());
+        return 0;
+      }
       mounts(of).start();
+      return ProcessTable.print(output, new LocalProcesses(cluster(of), _ -> {}).status());
     }
 
     void maybeAdviseBoot() throws IOException, UserError {
@@ -463,9 +471,7 @@ final class MachineCommands {
         where.mounts(directory).start();
         return 0;
       }
-      where.start(directory);
-      return ProcessTable.print(
-          output, new LocalProcesses(where.cluster(directory), _ -> {}).status());
+      return where.start(directory, output);
     }
   }
 
@@ -502,8 +508,7 @@ final class MachineCommands {
       }
       where.progress().accept("stopping the daemons");
       cluster.stop(directory.roles());
-      where.start(directory);
-      return ProcessTable.print(output, new LocalProcesses(cluster, _ -> {}).status());
+      return where.start(directory, output);
     }
   }
 

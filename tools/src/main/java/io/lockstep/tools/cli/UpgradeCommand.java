@@ -14,6 +14,7 @@ import io.lockstep.tools.cluster.Clients;
 import io.lockstep.tools.cluster.Upgrade;
 import io.lockstep.wire.message.ClusterStatusReply;
 import java.io.PrintWriter;
+import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -26,7 +27,9 @@ import picocli.CommandLine.Option;
       "Completes an upgrade by turning on the new features of this version.",
       "All masters, storage daemons and mounts must already run this version. Afterwards, older"
           + " versions are refused, and cannot open the data. This cannot be undone.",
-      "It first names the clients that have no mount now, whose version it cannot see. On a terminal, it"
+      "Below feature level 6, it migrates the cluster: all volumes must be unmounted, and masters"
+          + " and storage daemons that are away do not prevent it.",
+      "Otherwise it first names the clients that have no mount now, whose version it cannot see. On a terminal, it"
           + " changes nothing if a mount of an older version has lost contact within the last day."
     },
     footer = {"", "Example: lockstep cluster upgrade"})
@@ -38,16 +41,25 @@ final class UpgradeCommand implements Callable<Integer> {
 
   @Option(
       names = "--force",
-      description = "upgrade even if an older mount is away; its unsent work is then lost")
+      description =
+          "upgrade even if an older mount is away, or was never unmounted; its unsent work is then lost")
   private boolean force;
 
   @Override
   public Integer call() throws UserError, Outcome {
     try (AdminConnection connection = cluster.connectToDestroy()) {
-      nameAbsent(connection);
-      print(new UpgradeView(FeatureLevel.HIGHEST, Upgrade.run(connection, 0)));
+      OptionalInt migrated = Upgrade.maybeMigrate(connection, force);
+      int former = migrated.isPresent() ? migrated.getAsInt() : raise(connection);
+      print(new UpgradeView(FeatureLevel.HIGHEST, former));
       return 0;
     } catch (Outcome e) {
+      if (e.code() == ErrorCode.RESOURCE_BUSY) {
+        throw UserError.failed(
+            "nothing was changed, because %s; next: if one still runs, start the former version"
+                + " again and unmount it; or give up their unsent work: lockstep cluster upgrade"
+                + " --force%s",
+            e.getMessage(), cluster.words());
+      }
       if (e.code() != ErrorCode.CONFLICT) {
         throw e;
       }
@@ -58,10 +70,15 @@ final class UpgradeCommand implements Callable<Integer> {
     }
   }
 
+  private int raise(AdminConnection connection) throws Outcome, UserError {
+    nameAbsent(connection);
+    return Upgrade.run(connection, 0);
+  }
+
   /** The masters check only what is connected. */
   private void nameAbsent(AdminConnection connection) throws Outcome, UserError {
     int level = connection.status(ClusterOptions.ASK_NS).getLevel();
-    if (level == 0 || level >= FeatureLevel.HIGHEST) {
+    if (level >= FeatureLevel.HIGHEST) {
       return;
     }
     AbsentClients absent = AbsentClients.of(Clients.list(connection), FeatureLevel.HIGHEST);
@@ -88,7 +105,7 @@ final class UpgradeCommand implements Callable<Integer> {
 
   /** Says that an upgrade is not ended. That is no fault: it keeps the way back open. */
   static void maybeRemind(ClusterStatusReply status, ClusterOptions cluster, PrintWriter err) {
-    if (status.getLevel() != 0 && status.getLevel() < FeatureLevel.HIGHEST) {
+    if (status.getLevel() < FeatureLevel.HIGHEST) {
       err.printf(
           "the cluster is at feature level %d of %d; when all processes run the new version:"
               + " lockstep cluster upgrade%s%n",

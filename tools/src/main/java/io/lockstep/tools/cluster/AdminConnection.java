@@ -131,7 +131,9 @@ public final class AdminConnection implements AutoCloseable {
   public ClusterStatusReply status(long timeoutNs) throws Outcome {
     Request request =
         Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()).build();
-    return ask(request, timeoutNs).getClusterStatus();
+    ClusterStatusReply status = ask(request, timeoutNs).getClusterStatus();
+    Upgrade.checkServed(status.getLevel());
+    return status;
   }
 
   /** Adds to the name under which the history records later changes. */

@@ -3,9 +3,13 @@ package io.lockstep.tools.cluster;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.RaiseLevel;
+import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -18,7 +22,52 @@ public final class Upgrade {
           .setRaiseLevel(RaiseLevel.newBuilder().setLevel(FeatureLevel.HIGHEST))
           .build();
 
+  private static final Request STATUS =
+      Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()).build();
+
   private Upgrade() {}
+
+  /**
+   * Fails if a leader reports a level that this software does not serve. Only the leader of an
+   * older version does that: its handshake names no level, and it serves every newer client.
+   */
+  public static void checkServed(int reported) throws Outcome {
+    if (reported < FeatureLevel.OLDEST_SERVED) {
+      throw new Outcome(
+          ErrorCode.WRONG_VERSION, FeatureLevel.tooLow("the cluster", FeatureLevel.of(reported)));
+    }
+  }
+
+  /**
+   * Migrates a cluster that is below the oldest served level, and returns the level that it had.
+   * Does nothing to another cluster.
+   *
+   * @param force also if mounts were never unmounted
+   * @throws Outcome RESOURCE_BUSY, which names those mounts, or CONFLICT, which names older masters
+   */
+  public static OptionalInt maybeMigrate(AdminConnection connection, boolean force) throws Outcome {
+    Reply said = connection.master().askAny(STATUS, ASK_NS);
+    if (!said.hasClusterStatus()) {
+      // A long status comes in parts.
+      Replies.orThrow(said);
+      return OptionalInt.empty();
+    }
+    int level = FeatureLevel.of(said.getClusterStatus().getLevel());
+    if (level >= FeatureLevel.OLDEST_SERVED) {
+      return OptionalInt.empty();
+    }
+    if (Replies.isOk(said)) {
+      throw new Outcome(
+          ErrorCode.CONFLICT,
+          "the leading master, at %s, runs version %s"
+              .formatted(
+                  said.getClusterStatus().getLeader(), said.getClusterStatus().getVersion()));
+    }
+    Request.Builder raise = RAISE.toBuilder();
+    raise.getRaiseLevelBuilder().setForced(force);
+    connection.ask(raise.build(), ASK_NS);
+    return OptionalInt.of(level);
+  }
 
   /**
    * Returns the level that the cluster had.
@@ -28,12 +77,6 @@ public final class Upgrade {
    */
   public static int run(AdminConnection connection, long waitNs) throws Outcome {
     ClusterStatusReply status = connection.status(ASK_NS);
-    if (status.getLevel() == 0) {
-      // It would not understand the request.
-      throw new Outcome(
-          ErrorCode.CONFLICT,
-          "the leading master, at " + status.getLeader() + ", runs version " + status.getVersion());
-    }
     long deadlineNs = System.nanoTime() + waitNs;
     while (true) {
       try {

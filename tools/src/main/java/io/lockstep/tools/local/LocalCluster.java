@@ -1,9 +1,11 @@
 package io.lockstep.tools.local;
 
 import io.lockstep.core.DurableFiles;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Shell;
 import io.lockstep.fs.kernel.PidNamespace;
 import io.lockstep.metadata.store.MasterDirectory;
+import io.lockstep.storage.directory.StorageDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.DatabaseCacheFile;
@@ -21,9 +23,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /**
  * Starts and stops the processes of a cluster in one directory. Each process is started through the
@@ -71,6 +75,18 @@ public final class LocalCluster {
 
   public ClusterDirectory directory() {
     return directory;
+  }
+
+  /** The lowest feature level of the directories here, if this software does not serve it. */
+  public OptionalInt levelToMigrate() throws IOException {
+    IntStream.Builder levels = IntStream.builder();
+    for (String role : directory.masters()) {
+      MasterDirectory.levelOf(directory.data(role)).ifPresent(levels);
+    }
+    for (String role : directory.storages()) {
+      StorageDirectory.levelOf(directory.data(role)).ifPresent(levels);
+    }
+    return levels.build().filter(level -> level < FeatureLevel.OLDEST_SERVED).min();
   }
 
   /** Starts the only master. */

@@ -123,6 +123,9 @@ public final class LocalProcesses {
       // It has no port. The masters notice if it hangs.
       return () -> ProcessState.RUNNING;
     }
+    if (address.equals(ReadyFile.NO_ADDRESS)) {
+      return () -> ProcessState.STARTING;
+    }
     Probe probe =
         directory.masters().contains(role)
             ? Probe.master(connection, address)

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.tools.UserError;
@@ -32,6 +33,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -358,6 +361,15 @@ public final class Machine {
     if (isJoining()) {
       finishJoining();
     }
+  }
+
+  /** After {@link #start}: what to do, if this machine's processes wait for the migration. */
+  public Optional<String> migrationAdvice() throws IOException, UserError {
+    OptionalInt level = cluster.levelToMigrate();
+    // A master that is new, or was away, is only catching up.
+    return level.isEmpty() || known.hasLeader()
+        ? Optional.empty()
+        : Optional.of(FeatureLevel.tooLow("this machine's data", level.getAsInt()));
   }
 
   /** Starts the processes that have a directory and do not run. Waits for none of them. */

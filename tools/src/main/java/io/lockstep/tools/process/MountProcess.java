@@ -27,6 +27,7 @@ import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.pages.WaitingRequests;
 import io.lockstep.replication.session.Awaited;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cluster.Upgrade;
 import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.metrics.MountSampler;
@@ -344,9 +345,12 @@ public final class MountProcess {
   private SessionReply openSession(MasterSession session, List<Grant> grants)
       throws IOException, UserError, Outcome {
     try {
-      return handover == null
-          ? session.open(request(), settings.waitNs(), List.of())
-          : openKeptSession(session);
+      SessionReply opened =
+          handover == null
+              ? session.open(request(), settings.waitNs(), List.of())
+              : openKeptSession(session);
+      Upgrade.checkServed(opened.getLevel());
+      return opened;
     } catch (Outcome e) {
       if (e.code() == ErrorCode.ACCESS_DENIED
           && flags.mount().readOnly()

@@ -14,6 +14,7 @@ import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.local.DirectoryOwners;
 import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.local.LocalMirrorService;
+import io.lockstep.tools.local.LocalProcesses;
 import io.lockstep.tools.mounts.MountFlags;
 import io.lockstep.tools.mounts.MountPoint;
 import io.lockstep.tools.process.PrivateDirectory;
@@ -88,7 +89,12 @@ public final class Quickstart {
     MountPoint mount = new MountPoint(mountPoint);
     boolean mounted = prepareMount(mount);
     SecretFile.ensure(directory.secretFile());
+    boolean old = cluster.levelToMigrate().isPresent();
     String master = new Masters(cluster).start(masters, progress);
+    ClusterAddress address = new ClusterAddress(List.of(master.split(",")), directory.secretFile());
+    if (old) {
+      migrate(address);
+    }
     for (String role : directory.storages()) {
       if (cluster.needsStart(role, progress)) {
         progress.accept("starting " + role);
@@ -107,7 +113,6 @@ public final class Quickstart {
         cluster.awaitReady(role, READY_NS);
       }
     }
-    ClusterAddress address = new ClusterAddress(List.of(master.split(",")), directory.secretFile());
     try (AdminConnection connection = AdminConnection.open(address)) {
       DemoVolume.ensure(connection, progress);
     }
@@ -117,6 +122,28 @@ public final class Quickstart {
     try (AdminConnection connection = AdminConnection.open(address)) {
       LostDisks.rebuild(connection, progress);
       raiseLevel(connection, mounted ? 0 : DEAD_SESSION_NS);
+    }
+  }
+
+  /** Comes before the storage daemons and the mount, which the leader would refuse. */
+  private void migrate(ClusterAddress address) throws IOException, UserError, Outcome {
+    for (String role : directory.masters()) {
+      cluster.awaitReady(role, READY_NS);
+    }
+    // The log also has the mounts that were killed, and their unsent work has died with them.
+    boolean allDead =
+        cluster.live(ClusterDirectory.MOUNT).isEmpty()
+            && new LocalProcesses(cluster, _ -> {}).mounts().isEmpty();
+    try (AdminConnection connection = AdminConnection.open(address)) {
+      if (Upgrade.maybeMigrate(connection, /* force= */ allDead).isPresent()) {
+        progress.accept("raised the feature level to " + FeatureLevel.HIGHEST);
+      }
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.RESOURCE_BUSY) {
+        throw e;
+      }
+      throw UserError.failed(
+          "%s; next: lockstep quickstart stop, and repeat this command", e.getMessage());
     }
   }
 

@@ -41,6 +41,9 @@ public record ReadyFile(
     String arguments,
     long connection,
     long pidNamespace) {
+  /** The address of a storage daemon that waits for the migration, and does not listen yet. */
+  public static final String NO_ADDRESS = "-";
+
   /** For processes that the caller sees in /proc. */
   public ReadyFile(
       String role,

@@ -1,6 +1,5 @@
 package io.lockstep.metadata.server.sets;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.catalogue.Catalogue;
 import io.lockstep.metadata.kv.KvReader;
 import io.lockstep.metadata.namespace.LostNames;
@@ -117,19 +116,22 @@ final class GoneObjects {
     VolumeRecord volume = catalogue.volume(file.getVolume());
     shrunk.add(file.getInode());
     if (Convert.allocated(known) > 0
-        && !mayBeCutOff(file, row, catalogue.level())
+        && !mayBeCutOff(file, row)
         && !isGivenUp(volume, known.getSet())
         && !isGivenUp(volume, file.getSet())) {
       losses.putIfAbsent(file.getInode(), Loss.PART);
     }
   }
 
-  /** Whether a truncation explains that the segment is gone, so that its place is a true hole. */
-  private static boolean mayBeCutOff(Attributes file, Row segment, int level) {
+  /**
+   * Whether a truncation explains that the segment is gone, so that its place is a true hole. One
+   * below feature level 4 has left no trace. If its file has grown again, that counts as
+   * incomplete.
+   */
+  private static boolean mayBeCutOff(Attributes file, Row segment) {
     FileLayout layout = file.getLayout();
     long offset = segment.getOffset();
-    return level < FeatureLevel.FOURTH
-        || offset >= file.getSize()
+    return offset >= file.getSize()
         || SegmentTruncations.covers(
             layout.getCutsList(), offset, segment.getAttributes().getInode())
         || SegmentTruncations.countBefore(layout, offset) >= SegmentTruncations.SMALL_MAX;

@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.Token;
@@ -268,10 +267,8 @@ final class RestoredObjects {
             Math.min(progress.beforePostponed, gone.postponed.firstKey() - 1);
         progress.headSets.addAll(gone.postponed.values());
       }
-      if (ports.level() >= FeatureLevel.FOURTH) {
-        // Also for a snapshot that was made while the set was closed.
-        gone.items.forEach(item -> found.addDoubted(item.getInode()));
-      }
+      // Also for a snapshot that was made while the set was closed.
+      gone.items.forEach(item -> found.addDoubted(item.getInode()));
       AdoptObjects adopt = found.build();
       Runnable correct = () -> correct(adopt, blocks, () -> delete(gone, () -> onCompared(last)));
       lost.remove(record, gone.losses, reply -> goOn(reply, () -> adopt(adopt, correct)));

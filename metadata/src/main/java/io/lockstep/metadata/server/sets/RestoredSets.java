@@ -1,7 +1,6 @@
 package io.lockstep.metadata.server.sets;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -35,7 +34,6 @@ import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -174,8 +172,7 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     VolumeRecord volume = ports.catalogue(catalogue -> catalogue.volume(replica.getVolume()));
     if (volume != null
         && volume.getState() == VolumeRecord.State.LIVE
-        && !volume.getSetsList().contains(replica.getSet())
-        && ports.level() >= FeatureLevel.SECOND) {
+        && !volume.getSetsList().contains(replica.getSet())) {
       RareBranch.RESTORE_ADOPTS_SET.reach();
       LOG.info("volume {}: set {} is newer than the backup", volume.getName(), replica.getSet());
       AdoptSet.Builder adopt =
@@ -257,7 +254,6 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
           }
           Set<Long> unknown = unknownSets(record, replies.values());
           if (!unknown.isEmpty()) {
-            // Members have a list only if the cluster has been at feature level 4.
             ExpectSets.Builder expect =
                 ExpectSets.newBuilder().setVolume(record.getVolume()).addAllSets(unknown);
             ports.log(LogOperation.newBuilder().setExpectSets(expect), _ -> done.run());
@@ -366,18 +362,13 @@ public final class RestoredSets implements ReplicaSets.SettleAll {
     long epoch = Math.max(record.getRestoredEpoch(), newest.epoch() + EpochJumps.LENGTH);
     List<Member> found =
         newest.members().stream().map(member -> member.with(member.mode(), 0)).toList();
-    // A stamp shows that the cluster has reached that level, even if the backup has not.
-    boolean renumbers =
-        ports.level() >= FeatureLevel.FOURTH || Collections.max(quorum.answered().values()) > 0;
-    List<Member> members = quorum.members(PlacementOperations.lastMember(record), renumbers);
+    List<Member> members = quorum.members(PlacementOperations.lastMember(record));
     LogOperation.Builder takeOver = change(record, newest, epoch, members);
-    if (ports.level() >= FeatureLevel.FOURTH) {
-      takeOver
-          .getChangeSetBuilder()
-          .setFoundEpoch(newest.epoch())
-          .setFoundStamp(quorum.latestStamp())
-          .setFoundHistory(forks.history(newest.set(), quorum.latest()));
-    }
+    takeOver
+        .getChangeSetBuilder()
+        .setFoundEpoch(newest.epoch())
+        .setFoundStamp(quorum.latestStamp())
+        .setFoundHistory(forks.history(newest.set(), quorum.latest()));
     // The log must see all members once: it infers the number of replicas (P25), and notes who
     // leaves.
     return found.equals(members)

@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli.doctor;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
@@ -325,6 +326,13 @@ public final class Diagnosis {
           "answers at an address of this one",
           refused.getMessage(),
           "if a restore has made a new authority, run lockstep cluster token on that machine, and here the line that it prints; if a new cluster was begun on that machine, let it join this one, after this command there: lockstep cluster dissolve");
+    }
+    if (refused.getMessage().endsWith(FeatureLevel.TWO_WAYS)) {
+      return new Finding(
+          "the cluster",
+          "awaits its upgrade",
+          refused.getMessage().substring(0, refused.getMessage().lastIndexOf("; next: ")),
+          FeatureLevel.TWO_WAYS);
     }
     return switch (refused.code()) {
       case UNAUTHENTICATED, ACCESS_DENIED, NOT_PERMITTED, WRONG_CLUSTER ->
