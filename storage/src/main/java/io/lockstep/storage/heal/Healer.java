@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -126,7 +125,6 @@ public final class Healer {
   }
 
   private final List<Integer> sources;
-  private final BooleanSupplier mayGiveUp;
   private final IntSupplier waveSize;
 
   /** All objects up to this inode were compared once. Behind it, unmarked ones are repaired too. */
@@ -181,16 +179,10 @@ public final class Healer {
    * @param waveSize how many small objects may begin together now
    * @param busyKin the same for all healers of the daemon, and empty at first
    */
-  public Healer(
-      List<Integer> sources,
-      long compared,
-      BooleanSupplier mayGiveUp,
-      IntSupplier waveSize,
-      Set<Long> busyKin) {
+  public Healer(List<Integer> sources, long compared, IntSupplier waveSize, Set<Long> busyKin) {
     Check.that(!sources.isEmpty(), "nothing to heal from");
     this.sources = List.copyOf(sources);
     this.compared = compared;
-    this.mayGiveUp = mayGiveUp;
     this.waveSize = waveSize;
     this.busyKin = busyKin;
   }
@@ -255,7 +247,7 @@ public final class Healer {
     return firstSweep && !highest.containsKey(member);
   }
 
-  /** Precedes the member's page. A daemon of version 0.4 never tells it. */
+  /** Precedes the member's page. */
   public void onHighest(int member, long inode) {
     highest.putIfAbsent(member, inode);
   }
@@ -366,8 +358,7 @@ public final class Healer {
     failuresInARow = 0;
     abandoned = false;
     givingUp =
-        mayGiveUp.getAsBoolean()
-            && failed.size() <= MISSING_MAX
+        failed.size() <= MISSING_MAX
             && failed.values().stream().allMatch(failure -> failure.strikes() >= STRIKES_MAX);
     return listWindow();
   }

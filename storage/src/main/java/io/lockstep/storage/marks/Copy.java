@@ -14,8 +14,7 @@ public enum Copy {
   LOST,
   /**
    * Heal has given up, or an unusable file was put aside (I14). The bytes are as little to be
-   * trusted as lost ones, and may also lack writes that were synced. Stored from feature level 2
-   * on.
+   * trusted as lost ones, and may also lack writes that were synced.
    */
   MISSING;
 

@@ -15,9 +15,9 @@ import java.util.TreeMap;
  * Encodes and decodes {@link ObjectMarks} as stored, big-endian. The store appends a checksum.
  *
  * <pre>
- * u8  version: 1, or 2 if regions follow (from feature level 2 on)
+ * u8  version: 1, or 2 if regions follow
  * u8  flags: 1 tombstone, 2 present, 4 healing, 8 dirty, 16 lost (beside healing),
- *            32 missing (beside healing; from feature level 2 on), 64 labelled (from level 3 on),
+ *            32 missing (beside healing), 64 labelled,
  *     128 the label has no tail (beside labelled)
  * u64 newest.term   u64 newest.sequence
  * u64 versions      u64 size
@@ -26,7 +26,7 @@ import java.util.TreeMap;
  * if version 2, the regions of the intent, and then the missed ones:
  *   u16 count of ranges, each:  u32 first block  u32 block behind the last (2^32 - 1 = no end)
  * if labelled: u64 file  u64 its set  u64 offset  u64 head bytes  u64 segment bytes  u64 floor  u64 changes
- * if the label has cuts (from level 4 on): u8 count, each:  u64 offset  u64 below inode
+ * if the label has cuts: u8 count, each:  u64 offset  u64 below inode
  * </pre>
  *
  * <p>The marks of version 1 speak of the whole object.

@@ -12,15 +12,15 @@ import java.util.List;
  * 'C' u64 set                                      adopted configuration (SetConfigMessage)
  * 'P' u64 set                                      u64 inode: up to it, a heal has compared all
  * 'Q' u64 set                                      u64 ms since 1970: the last complete scrub
- * 'K' u64 set                                      how far a scrub is (ScrubPosition); level 2
- * 'Y' u64 set                                      u64: for whom that scrub is a ScrubProof; level 4
+ * 'K' u64 set                                      how far a scrub is (ScrubPosition)
+ * 'Y' u64 set                                      u64: for whom that scrub is a ScrubProof
  * 'O' u64 set  u64 inode                           marks (MarksFormat)
  * 'M' u64 set  u64 inode                           there are marks: the index of 'O'
  * 'S' u64 set  u64 inode  u32 layer  u32 group     checksums (BlockSums)
- * 'A' u64 set  u64 inode                           what fallocate has reserved (ReservedSpace); level 3
- * 'I' u64 set  u64 inode                           the bytes of an inline object (InlineRows); level 4
- * 'E' u64 set  u64 inode  u64 block                its repair may not be durable (RepairIntents); level 6
- * 'H' u64 set  u64 inode                           a block that a repair has freed (FreedBlock); level 6
+ * 'A' u64 set  u64 inode                           what fallocate has reserved (ReservedSpace)
+ * 'I' u64 set  u64 inode                           the bytes of an inline object (InlineRows)
+ * 'E' u64 set  u64 inode  u64 block                its repair may not be durable (RepairIntents)
+ * 'H' u64 set  u64 inode                           a block that a repair has freed (FreedBlock)
  * 'L' u64 set  u64 inode                           header of a block map (MapFormat)
  * 'B' u64 set  u64 inode  u32 group                group of a block map (MapFormat)
  * 'F' u64 set  u64 family  u64 inode               the object is in the family: the index of 'L'

@@ -7,7 +7,7 @@ import java.util.zip.CRC32C;
 
 /**
  * What members compare of consecutive blocks: 4 bytes for each, big-endian. All blocks that end
- * with their own CRC32C have the same CRC32C, so that alone serves only for older daemons. Confined
+ * with their own CRC32C have the same CRC32C, so members compare the {@link #mixed} sums. Confined
  * to its maker, then immutable.
  */
 public final class BlockHashes {

@@ -107,7 +107,7 @@ public final class ObjectAudit {
     }
   }
 
-  /** The same, and no failure leaves a hole in the block's place. Needs level 6. */
+  /** The same, and no failure leaves a hole in the block's place. */
   public boolean restoreBlockSafely(long block, ByteBuffer bytes) throws IOException, Outcome {
     FreedBlock freed = backing.freedBlock();
     ByteBuffer whole = ByteBuffer.allocate(BLOCK).put(bytes.duplicate()).clear();

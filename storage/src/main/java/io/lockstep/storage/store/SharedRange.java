@@ -94,8 +94,8 @@ public final class SharedRange implements AutoCloseable {
   }
 
   /**
-   * Donates all of a large object, in a time that hardly depends on its size. Needs feature level
-   * 2. No sync of the donor may be under way, and no open batch may have its checksums.
+   * Donates all of a large object, in a time that hardly depends on its size. No sync of the donor
+   * may be under way, and no open batch may have its checksums.
    *
    * @return null if the object is small, not durable, or not to be trusted
    */

@@ -39,9 +39,9 @@ class HealerTest {
     return new Found(inode, version, null);
   }
 
-  /** Repairs each object by itself, and gives up on none. */
+  /** Repairs each object by itself. */
   private static Healer healer(List<Integer> sources, long compared) {
-    return new Healer(sources, compared, () -> false, () -> 0, new HashSet<>());
+    return new Healer(sources, compared, () -> 0, new HashSet<>());
   }
 
   @Test
@@ -168,7 +168,7 @@ class HealerTest {
 
   @Test
   void smallObjectsTakeEachStepThatFlushesTogether() {
-    Healer healer = new Healer(List.of(1, 2), Healer.ALL, () -> false, () -> 3, new HashSet<>());
+    Healer healer = new Healer(List.of(1, 2), Healer.ALL, () -> 3, new HashSet<>());
     List<Found> page = LongStream.range(10, 14).mapToObj(inode -> pending(inode, 5)).toList();
     assertThat(listed(healer, healer.onStart(), page, List.of(), List.of())).hasSize(3);
 

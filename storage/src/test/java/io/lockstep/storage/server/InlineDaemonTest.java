@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.Await;
 import io.lockstep.core.DurableFiles;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.storage.directory.ReplicaDirectory;
@@ -74,14 +73,6 @@ class InlineDaemonTest extends StorageCase {
       cluster.writeAll(3, LEASE, 1, 0, new byte[1]);
       ok(save(cluster, 3, 0));
       assertThat(file(cluster, 3)).hasBinaryContent(BYTES);
-    }
-  }
-
-  @Test
-  void noRowBelowTheFourthLevel() throws Exception {
-    try (TestCluster cluster = cluster().atLevel(FeatureLevel.THIRD).start()) {
-      ok(save(cluster, 1, 0));
-      assertThat(file(cluster, 1)).hasBinaryContent(BYTES);
     }
   }
 
@@ -160,11 +151,6 @@ class InlineDaemonTest extends StorageCase {
   @Test
   void mutantsAreCaught() {
     String top = root.toString();
-    Patch.of(
-            "io.lockstep.storage.server.disk.InlinePolicy",
-            "FeatureLevel.FOURTH",
-            "FeatureLevel.THIRD")
-        .assertCaughtBy(() -> in(top).noRowBelowTheFourthLevel());
     Patch.of(
             "io.lockstep.storage.server.disk.InlinePolicy",
             "agent.deliver(() -> enqueue(key));",

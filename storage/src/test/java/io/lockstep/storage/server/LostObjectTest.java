@@ -4,7 +4,6 @@ import static io.lockstep.storage.server.TestCluster.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.Decision;
@@ -144,25 +143,6 @@ class LostObjectTest {
             .isEqualTo(ErrorCode.IO_ERROR);
       }
       assertThat(inTheWay).isDirectory();
-    }
-  }
-
-  /** That level cannot mark a copy as missing, so settling may keep whatever is left of it. */
-  @Test
-  void settlingThatBreaksOffAtTheFirstLevelLeavesTheSyncedBytes() throws Exception {
-    try (TestCluster cluster = new TestCluster(root, 3).atLevel(FeatureLevel.FIRST).start()) {
-      cluster.writeAll(OBJECT.inode(), LEASE, 1, 0, bytes(1, SIZE));
-      cluster.clearAll(OBJECT.inode(), LEASE, 1);
-      ok(cluster.call(1, write(cluster), filled(7, 4096)));
-      cluster.stopDaemon(3);
-      lose(cluster);
-      cluster.startDaemon(3);
-      cluster.become(3, MemberMode.RW);
-      cluster.adopt(false, 1, 2, 3);
-      Files.write(cluster.directory(1).resolve(FILE), bytes(9, SIZE));
-      assertThat(settle(cluster, 1)).isEqualTo(ErrorCode.CORRUPT);
-      assertThat(settle(cluster, 3)).isEqualTo(ErrorCode.OK);
-      assertThat(cluster.content(3, OBJECT.inode())).isEqualTo(bytes(1, SIZE));
     }
   }
 

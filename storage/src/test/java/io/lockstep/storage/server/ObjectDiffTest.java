@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Checksums;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Range;
@@ -217,13 +216,6 @@ class ObjectDiffTest extends StorageCase {
       cluster.adopt(false, 1);
       assertThat(cluster.call(1, digest(cluster, 0, BLOCK)).code())
           .isEqualTo(ErrorCode.NOT_READABLE);
-    }
-  }
-
-  @Test
-  void fifthLevelComparesNothing() throws Exception {
-    try (TestCluster cluster = new TestCluster(root, 1).atLevel(FeatureLevel.FIFTH).start()) {
-      assertThat(cluster.call(1, digest(cluster, 0, 1)).code()).isEqualTo(ErrorCode.BUSY);
     }
   }
 }

@@ -4,7 +4,6 @@ import static io.lockstep.storage.server.TestCluster.SET;
 import static io.lockstep.storage.server.TestCluster.ok;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
@@ -32,7 +31,7 @@ class RebuiltSharingTest extends StorageCase {
 
   /** Member 2 has an empty replica, and its heal has not begun. */
   private TestCluster beforeRebuild(HealRules rules) throws Exception {
-    TestCluster cluster = new TestCluster(root, 2).atLevel(FeatureLevel.SECOND).with(rules).start();
+    TestCluster cluster = new TestCluster(root, 2).with(rules).start();
     ok(cluster.call(2, MutantsTest.delete(0)));
     cluster.become(2, MemberMode.ERR);
     cluster.adopt(false, 1);

@@ -2,10 +2,10 @@ package io.lockstep.storage.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Token;
 import io.lockstep.storage.marks.MarksFormat;
+import io.lockstep.storage.rows.DbBatch;
 import io.lockstep.storage.rows.ObjectKey;
 import io.lockstep.storage.rows.ReplicaDb;
 import java.nio.file.Path;
@@ -20,8 +20,8 @@ class RegionLevelTest {
   @TempDir Path root;
 
   @Test
-  void marksOfTheFirstLevelKeepTheirFormatAndMeanTheWholeObjectLater() throws Exception {
-    try (TestCluster cluster = new TestCluster(root, 2).atLevel(FeatureLevel.FIRST).start()) {
+  void storedMarksWithoutRegionsMeanTheWholeObject() throws Exception {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
       cluster.writeAll(1, LEASE, 1, 2 << 20, new byte[] {1});
       cluster.clearAll(1, LEASE, 1);
       cluster.stopDaemon(2);
@@ -30,11 +30,15 @@ class RegionLevelTest {
       cluster.writeAll(1, LEASE, 2, 0, new byte[] {2});
       cluster.clearAll(1, LEASE, 2);
       cluster.stopDaemon(1);
-      try (ReplicaDb db = new ReplicaDb(cluster.directory(1).resolve("db"))) {
-        assertThat(MarksFormat.encode(db.marks(new ObjectKey(TestCluster.SET, 1)))).startsWith(1);
+      try (ReplicaDb db = new ReplicaDb(cluster.directory(1).resolve("db"));
+          DbBatch batch = db.batch()) {
+        // The row as version 0.1 has stored it.
+        ObjectKey key = new ObjectKey(TestCluster.SET, 1);
+        batch.putMarks(key, db.marks(key).withoutRegions(), true);
+        db.commit(batch);
+        assertThat(MarksFormat.encode(db.marks(key))).startsWith(1);
       }
 
-      cluster.atLevel(FeatureLevel.SECOND);
       cluster.startDaemon(1);
       cluster.startDaemon(2);
       cluster.become(1, MemberMode.RW);

@@ -2,7 +2,6 @@ package io.lockstep.storage.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import java.nio.ByteBuffer;
@@ -36,7 +35,7 @@ class SelfCheckedBlocksTest extends StorageCase {
 
   @Test
   void healTellsThemApart() throws Exception {
-    try (TestCluster cluster = new TestCluster(root, 2).atLevel(FeatureLevel.SECOND).start()) {
+    try (TestCluster cluster = new TestCluster(root, 2).start()) {
       cluster.writeAll(1, LEASE, 1, 0, selfChecked(1));
       cluster.become(2, MemberMode.ERR);
       cluster.adopt(false, 1, 2);

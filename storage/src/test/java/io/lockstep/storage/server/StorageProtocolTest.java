@@ -19,7 +19,6 @@ import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.ForgetTombstones;
 import io.lockstep.wire.message.ObjectContext;
 import io.lockstep.wire.message.ObjectState;
-import io.lockstep.wire.message.PreOp;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SettleObject;
 import java.nio.file.Files;
@@ -248,7 +247,7 @@ class StorageProtocolTest extends StorageCase {
   }
 
   @Test
-  void closedSetServesNobodyButSettles() throws Exception {
+  void closedSetOnlyListsItsMarks() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
       cluster.writeAll(1, LEASE, 1, 0, filled(1, 5000));
       for (int member = 1; member <= 3; member++) {
@@ -265,20 +264,8 @@ class StorageProtocolTest extends StorageCase {
       for (int member = 1; member <= 3; member++) {
         assertThat(cluster.marks(member, 0).getObjectsList()).hasSize(1);
       }
-      ok(cluster.call(1, settle(cluster, 1, NEXT, 2)));
-      ok(cluster.call(3, settle(cluster, 1, NEXT, 2)));
-      // Settling ends only when there are marks about the members that took no part.
-      PreOp mark =
-          PreOp.newBuilder()
-              .setContext(cluster.write(1, NEXT, 2, 0).getWriteObject().getContext())
-              .build();
-      ok(cluster.call(3, Request.newBuilder().setPreOp(mark)));
-      ok(cluster.clear(3, 1, NEXT, 2));
+      assertThat(cluster.seal(1, 1, NEXT).code()).isEqualTo(ErrorCode.SET_CLOSED);
       for (int member = 1; member <= 3; member++) {
-        assertThat(ok(cluster.sync(member, 1)).reply().getSyncObjects().getFailuresList())
-            .isEmpty();
-        ok(cluster.clear(member, 1, LEASE, 1));
-        assertThat(cluster.marks(member, 0).getObjectsList()).isEmpty();
         cluster.become(member, MemberMode.RW);
       }
       cluster.setOpen(true);

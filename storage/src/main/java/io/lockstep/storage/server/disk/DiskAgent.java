@@ -3,7 +3,6 @@ package io.lockstep.storage.server.disk;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -23,7 +22,6 @@ import io.lockstep.storage.store.DiskSpace;
 import io.lockstep.storage.store.ObjectTable;
 import io.lockstep.storage.store.StoredObject;
 import io.lockstep.wire.message.PieceLabel;
-import io.lockstep.wire.posix.Layouts;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -284,16 +282,6 @@ public final class DiskAgent {
     return otherCopies;
   }
 
-  /** Whether the feature level allows missing copies (I14). */
-  public boolean marksMissing() {
-    return tools.data().level() >= FeatureLevel.SECOND;
-  }
-
-  /** Whether fallocate(2) reserves blocks. */
-  public boolean reserves() {
-    return tools.data().level() >= FeatureLevel.THIRD;
-  }
-
   public InlinePolicy inline() {
     return inline;
   }
@@ -333,37 +321,19 @@ public final class DiskAgent {
       ObjectMarks marks,
       DbBatch batch,
       boolean mustBeDurable) {
-    ObjectMarks next = marks;
-    if (!marksRegions()) {
-      next = marks.withoutRegions();
-    } else if (replica.view().mode() == MemberMode.RW) {
-      next = markRules().onInStep(marks);
-    }
+    ObjectMarks next = replica.view().mode() == MemberMode.RW ? markRules().onInStep(marks) : marks;
     batch.putMarks(object.key(), next, mustBeDurable);
     replica.onMarks(object.marks(), next);
     replica.missing.onMarks(object.key().inode(), object.marks(), next);
     object.setMarks(next);
   }
 
-  /**
-   * The marks with this label. Refuses until the directory has recorded the level of labels (P19).
-   */
+  /** The marks with this label, if their format has room for its cuts. */
   public ObjectMarks labelled(ObjectMarks marks, PieceLabel label) throws Outcome {
-    if (label.getFile() != 0 && tools.data().level() < FeatureLevel.THIRD) {
-      throw new Outcome(ErrorCode.BUSY, "this daemon has not heard of feature level 3 yet");
-    }
-    if (Layouts.needsFourthLevel(label.getLayout()) && tools.data().level() < FeatureLevel.FOURTH) {
-      throw new Outcome(ErrorCode.BUSY, "this daemon has not heard of feature level 4 yet");
-    }
     if (label.getLayout().getCutsCount() > MarksFormat.CUTS_MAX) {
       throw new Outcome(ErrorCode.BAD_REQUEST, "a label has too many cuts");
     }
     return marks.withLabel(label);
-  }
-
-  /** Whether marks name regions. If not, each mark means the whole object. */
-  public boolean marksRegions() {
-    return tools.data().level() >= FeatureLevel.SECOND;
   }
 
   private int inboxSize() {

@@ -1,7 +1,6 @@
 package io.lockstep.storage.server.disk;
 
 import io.lockstep.core.Agent;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.storage.directory.StorageDirectory;
@@ -88,8 +87,7 @@ public final class InlinePolicy {
    */
   public InlineObjects.@Nullable Birth tryBegin(StoredObject object, Payload bytes, DbBatch batch) {
     boolean begins =
-        daemon.data().level() >= FeatureLevel.FOURTH
-            && objects.mayBegin(object, bytes.sizeBytes())
+        objects.mayBegin(object, bytes.sizeBytes())
             && !daemon.space().isFull(agent.clock().nowNs())
             && daemon.space().inodes().hasRoom(FREE_INODES_MIN);
     return begins ? objects.begin(object, bytes.toByteArray(), batch) : null;

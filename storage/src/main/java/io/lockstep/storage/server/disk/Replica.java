@@ -259,15 +259,6 @@ public final class Replica {
     return now;
   }
 
-  /**
-   * Checks that this member may sync data or set marks. In a closed set, only a master of version
-   * 0.2 or older asks for that.
-   */
-  public View checkSettling(long epoch) throws Outcome {
-    View now = checkEpoch(epoch);
-    return now.config().open() ? checkWriter(epoch) : now;
-  }
-
   private View checkInStep(long epoch) throws Outcome {
     View now = checkEpoch(epoch);
     if (!now.config().open()) {

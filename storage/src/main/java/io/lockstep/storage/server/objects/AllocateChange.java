@@ -72,7 +72,7 @@ final class AllocateChange extends ChangeOperation {
   /** A call that cannot succeed fails in its first step, before it has filled the disk. */
   @Override
   boolean tryTakeSpace(DiskAgent agent, StoredObject target) throws Outcome {
-    reserves = agent.reserves() && request.getReserveEnd() != 0 && !request.getPunchHole();
+    reserves = request.getReserveEnd() != 0 && !request.getPunchHole();
     Range whole = new Range(range.offset(), request.getReserveEnd());
     if (reserves
         && target.reservation().bytesNeeded(whole) > agent.space().availableBytes(agent.nowNs())) {

@@ -149,10 +149,7 @@ abstract class ChangeOperation extends RequestOperation {
 
   private boolean decide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
     checkDeadline(agent);
-    view =
-        touchesData()
-            ? replica().checkWriter(context.getEpoch())
-            : replica().checkSettling(context.getEpoch());
+    view = replica().checkWriter(context.getEpoch());
     checkArguments();
     Token token = Convert.token(context.getToken());
     if (token.equals(Token.NONE)) {

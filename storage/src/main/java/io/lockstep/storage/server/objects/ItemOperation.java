@@ -72,7 +72,7 @@ public abstract class ItemOperation extends DiskOperation {
     return new ItemOperation(replica, inode, gather) {
       @Override
       public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
-        Replica.View view = replica.checkSettling(request.getEpoch());
+        Replica.View view = replica.checkWriter(request.getEpoch());
         StoredObject object = object(agent);
         if (ObjectReset.holds(agent, replica, object, this)) {
           return false;

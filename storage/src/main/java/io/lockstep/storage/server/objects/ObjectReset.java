@@ -122,8 +122,7 @@ public final class ObjectReset extends DiskOperation {
     MarkRules rules = agent.markRules();
     ObjectMarks lost = ((Decision.Admit) rules.onSyncFailed(object.marks())).marks();
     if (empties) {
-      lost = rules.onRenewal(lost).marks();
-      lost = agent.marksMissing() ? rules.onEmptying(lost) : lost;
+      lost = rules.onEmptying(rules.onRenewal(lost).marks());
     }
     agent.putMarks(replica, object, lost, batch, true);
     return true;

@@ -143,12 +143,10 @@ public final class Reads {
               .setReservedRegions(ByteString.copyFrom(reserved.encode()))
               .setReservedOnDisk(object.reservation().holds(reserved.ranges()));
         }
-        if (agent.marksRegions()) {
-          MarkedRegions regions = object.marks().regions();
-          state
-              .setUnsettledRegions(ByteString.copyFrom(regions.unsettled().encode()))
-              .setMissedRegions(ByteString.copyFrom(regions.missed().encode()));
-        }
+        MarkedRegions regions = object.marks().regions();
+        state
+            .setUnsettledRegions(ByteString.copyFrom(regions.unsettled().encode()))
+            .setMissedRegions(ByteString.copyFrom(regions.missed().encode()));
         found = reply.build();
         return true;
       }
@@ -219,7 +217,7 @@ public final class Reads {
       @Override
       public boolean onDecide(DiskAgent agent, DbBatch batch) throws IOException, Outcome {
         // A new run may have lost writes with its power. The master would copy from it (P3).
-        Replica.View view = replica().checkSettling(request.getEpoch());
+        Replica.View view = replica().checkWriter(request.getEpoch());
         object = object(agent, request.getInode());
         if (ObjectReset.holdsSeal(agent, replica(), object, this)) {
           return false;

@@ -1,7 +1,6 @@
 package io.lockstep.storage.server.objects;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -58,10 +57,6 @@ abstract class SteppedRead {
 
   /** False if the request was refused. */
   final boolean tryBegin(Range range, long sizeBytes) {
-    if (context.data().level() < FeatureLevel.SIXTH) {
-      fail(ErrorCode.BUSY, "this daemon has not heard of feature level 6 yet");
-      return false;
-    }
     if (range.offset() < 0
         || range.offset() % Limits.BLOCK_BYTES != 0
         || range.isEmpty()

@@ -2,7 +2,6 @@ package io.lockstep.storage.server.repair;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Token;
 import io.lockstep.storage.heal.HealEffect;
@@ -106,9 +105,7 @@ final class BlockReuse {
         .setFirstBlock((int) reuse.firstBlock())
         .setBlocks(reuse.blocks());
     holders.put(owner.replica().set, owner);
-    if (context.data().level() >= FeatureLevel.FIFTH) {
-      addHolder(owner.replica(), owner.epoch(), 0);
-    }
+    addHolder(owner.replica(), owner.epoch(), 0);
     if (reuse.hasKin()) {
       context.replicas().values().stream()
           .filter(other -> other.set != owner.replica().set && !other.isLost())

@@ -1,7 +1,6 @@
 package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
 import io.lockstep.storage.heal.HealEffect;
@@ -54,8 +53,7 @@ final class BlockSharing {
 
   /** With {@code mayShareWhole}, a large object is shared whole. */
   void start(boolean mayShareWhole) {
-    boolean whole = mayShareWhole && context.data().level() >= FeatureLevel.SECOND;
-    context.disk(donor.inode()).submit(new Donate(whole));
+    context.disk(donor.inode()).submit(new Donate(mayShareWhole));
   }
 
   /** Confined to the disk agent of the donor. */

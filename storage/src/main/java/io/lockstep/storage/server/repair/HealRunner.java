@@ -1,7 +1,6 @@
 package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Member;
 import io.lockstep.core.Outcome;
@@ -92,21 +91,12 @@ public final class HealRunner implements RepairSteps.Machine {
         new Healer(
             view.config().readers().stream().map(Member::id).toList(),
             compared,
-            this::hasSecondLevel,
             share::waveSize,
             pacer.busyKin());
     Repair first = new Repair(Repair.Kind.HEAL, 1, view.epoch(), Token.NONE);
     // Addresses may change within an epoch, so they are looked up for each call.
     this.steps =
         new RepairSteps(context, replica, first, member -> replica.view().address(member), this);
-  }
-
-  private boolean hasSecondLevel() {
-    return context.data().level() >= FeatureLevel.SECOND;
-  }
-
-  private boolean hasFifthLevel() {
-    return context.data().level() >= FeatureLevel.FIFTH;
   }
 
   public long epoch() {
@@ -241,13 +231,9 @@ public final class HealRunner implements RepairSteps.Machine {
     }
   }
 
-  private boolean needsHighest(int member) {
-    return hasFifthLevel() && healer.lacksHighest(member);
-  }
-
   private void listSource(HealEffect.ListSource effect) {
     Request.Builder request = Request.newBuilder();
-    boolean tellsHighest = needsHighest(effect.member());
+    boolean tellsHighest = healer.lacksHighest(effect.member());
     if (effect.all()) {
       request.setListObjects(
           ListObjects.newBuilder()
@@ -296,8 +282,7 @@ public final class HealRunner implements RepairSteps.Machine {
     if (page.hasHighest()) {
       healer.onHighest(effect.member(), page.getHighest());
     }
-    boolean reuses =
-        hasSecondLevel() && context.disks().getFirst().healRules().reusesFromRelatives();
+    boolean reuses = context.disks().getFirst().healRules().reusesFromRelatives();
     List<Found> found = new ArrayList<>();
     for (ObjectState object : page.getObjectsList()) {
       found.add(
@@ -309,7 +294,7 @@ public final class HealRunner implements RepairSteps.Machine {
               RepairSteps.missedBy(object),
               reuses ? object.getEldest() : 0,
               object.getSize(),
-              hasFifthLevel() ? object.getKin() : 0));
+              object.getKin()));
     }
     ErrorCode heard = code.isOk() && !reply.hasListMarks() ? ErrorCode.BAD_REQUEST : code;
     ifRunning(
@@ -326,7 +311,7 @@ public final class HealRunner implements RepairSteps.Machine {
   }
 
   private void listOwn(HealEffect.ListOwn effect) {
-    boolean tellsHighest = needsHighest(view.member());
+    boolean tellsHighest = healer.lacksHighest(view.member());
     context.onIo(() -> {
       Listings.OwnPage page = new Listings.OwnPage(List.of(), true);
       ErrorCode code = ErrorCode.OK;

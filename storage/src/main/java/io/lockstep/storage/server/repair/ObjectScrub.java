@@ -2,7 +2,6 @@ package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.Checksums;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -394,9 +393,6 @@ final class ObjectScrub {
               if (object.marks().isSettled()) {
                 object.storeSums();
               }
-            }
-            if (context.data().level() < FeatureLevel.SIXTH) {
-              return object.audit().restoreBlock(block, ByteBuffer.wrap(bytes));
             }
             intents.begin(key, block);
             return object.audit().restoreBlockSafely(block, ByteBuffer.wrap(bytes));

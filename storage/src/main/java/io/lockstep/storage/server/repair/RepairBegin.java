@@ -83,7 +83,7 @@ final class RepairBegin extends RepairOperation {
   private Regions scope(DiskAgent agent) throws Outcome {
 
     object().refresh();
-    if (!agent.marksRegions() || object().isDamaged()) {
+    if (object().isDamaged()) {
       return Regions.ALL;
     }
     boolean inStep = owner.replica().view().isReader();

@@ -3,7 +3,6 @@ package io.lockstep.storage.server.repair;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Range;
@@ -394,7 +393,7 @@ final class RepairSteps {
    * writes without this member. On any thread.
    */
   private boolean tryReopen() {
-    if (context.data().level() >= FeatureLevel.THIRD && !replica.view().config().isWritable()) {
+    if (!replica.view().config().isWritable()) {
       reopens = true;
     }
     return reopens;
@@ -492,8 +491,6 @@ final class RepairSteps {
     private void end() {
       if (local == null) {
         machine.onCompared(effect.task(), failure, NO_SUMS, NO_SUMS);
-      } else if (source.getMixedCrcs().isEmpty()) {
-        machine.onCompared(effect.task(), failure, source.getCrcs().toByteArray(), local.crcs());
       } else {
         machine.onCompared(
             effect.task(), failure, source.getMixedCrcs().toByteArray(), local.mixed());

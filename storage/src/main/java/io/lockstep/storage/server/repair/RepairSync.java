@@ -50,7 +50,7 @@ final class RepairSync extends RepairOperation {
     if (object().sizeBytes() > object().repair().sizeMax()) {
       object().truncate(object().repair().sizeMax());
     }
-    if (agent.reserves() && tryReserveMore(agent)) {
+    if (tryReserveMore(agent)) {
       agent.resume(this);
       return false;
     }

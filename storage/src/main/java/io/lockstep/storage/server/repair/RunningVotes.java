@@ -1,7 +1,6 @@
 package io.lockstep.storage.server.repair;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Range;
 import io.lockstep.storage.rows.ObjectKey;
@@ -48,7 +47,7 @@ public final class RunningVotes implements DoubtedReads {
     if (doubts.within(range).isEmpty()) {
       return false;
     }
-    if (context.data().level() < FeatureLevel.FIFTH || view.others().isEmpty()) {
+    if (view.others().isEmpty()) {
       // Once a member may have copied these blocks, no later vote may change them.
       doubts.resolve(range);
       return false;

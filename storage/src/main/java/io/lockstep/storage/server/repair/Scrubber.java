@@ -1,6 +1,5 @@
 package io.lockstep.storage.server.repair;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
@@ -287,7 +286,7 @@ public final class Scrubber {
         replica.proof.onAsked(config, context.nowNs());
         return members;
       }
-      if (wanted && context.data().level() >= FeatureLevel.FOURTH) {
+      if (wanted) {
         context.db().putScrubPosition(replica.set, ScrubPosition.START);
         context.db().putProving(replica.set, members);
       }
@@ -315,11 +314,7 @@ public final class Scrubber {
   private void onReached(long inode, long offset) {
     Replica replica = running.replica();
     replica.scrub.onTotals(replica.objects.sum(), replica.bytes.sum());
-    boolean mayStore =
-        context.data().level() >= FeatureLevel.SECOND
-            && isInStep(replica)
-            && !flawed
-            && !replica.scrub.isDamaged();
+    boolean mayStore = isInStep(replica) && !flawed && !replica.scrub.isDamaged();
     if (mayStore && unstoredBytes >= POSITION_BYTES) {
       unstoredBytes = 0;
       stored = replica.scrub.position(inode, offset);

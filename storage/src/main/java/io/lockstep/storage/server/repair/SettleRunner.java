@@ -115,7 +115,7 @@ final class SettleRunner implements RepairSteps.Machine, RepairSteps.Source {
                 // A new run may have lost writes of the object that it would copy (P3).
                 Replica.View view =
                     copiesOther()
-                        ? replica().checkSettling(request.getEpoch())
+                        ? replica().checkWriter(request.getEpoch())
                         : replica().checkEpoch(request.getEpoch());
                 StoredObject object = object(agent, request.getInode());
                 if (copiesOther() || isSource()) {

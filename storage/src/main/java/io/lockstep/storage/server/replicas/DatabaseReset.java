@@ -1,7 +1,6 @@
 package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.rows.DamageNote;
@@ -19,9 +18,9 @@ public record DatabaseReset(DaemonContext context) {
   /** A run that ends with this code wants the next one to begin at once. */
   public static final ErrorCode RESTART = ErrorCode.CLOSING;
 
-  /** What is wrong with the database; empty if nothing, or if a master might not understand. */
+  /** What is wrong with the database; empty if nothing. */
   String damage() {
-    return context.data().level() < FeatureLevel.FIFTH ? "" : context.db().damage();
+    return context.db().damage();
   }
 
   /** Makes the next run leave the database closed. Returns why this run ends. */

@@ -1,7 +1,6 @@
 package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.ErrorCode;
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.rows.DamagedDatabase;
@@ -96,7 +95,7 @@ public final class ReplicaCensus {
     } catch (IOException | Outcome e) {
       String reason = "data directory " + context.data().root() + ": " + e.getMessage();
       Runnable end = () -> onFatal.accept(new Outcome(ErrorCode.CORRUPT, reason));
-      if (e instanceof DamagedDatabase && context.data().level() >= FeatureLevel.FIFTH) {
+      if (e instanceof DamagedDatabase) {
         // The counts stay too low. That is harmless only if the heartbeats report damage (P36).
         context
             .control()

@@ -138,9 +138,7 @@ public final class StampRecorder {
     if (stamp.getIndex() > heard.getIndex()) {
       heard = stamp;
     }
-    if (!storing
-        && heard.getNumber() > stored.getLog().getNumber()
-        && context.data().level() >= FeatureLevel.FOURTH) {
+    if (!storing && heard.getNumber() > stored.getLog().getNumber()) {
       StoredStamp next = withReplicas(heard, epochs);
       storing = context.onIo(() -> store(next));
     }

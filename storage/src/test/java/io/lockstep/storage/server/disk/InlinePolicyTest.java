@@ -3,7 +3,6 @@ package io.lockstep.storage.server.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.Outcome;
@@ -66,7 +65,6 @@ class InlinePolicyTest {
   @BeforeEach
   void open(@TempDir Path root) throws Exception {
     data = StorageDirectory.open(root, 0, null, new UUID(1, 2));
-    data.raiseLevel(FeatureLevel.FOURTH);
     db = new ReplicaDb(root.resolve("db"));
     directories = new ReplicaDirectory(root, data.daemon());
     directories.ensure(SET, 1, 0);
