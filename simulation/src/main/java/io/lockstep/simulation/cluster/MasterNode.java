@@ -33,7 +33,7 @@ public final class MasterNode {
   private final Variants variants;
   private final String address;
   private final ModelRaft.Others others;
-  private ModelRaft.Disk log = new ModelRaft.Disk();
+  private RaftDisk log = new RaftDisk();
   private boolean mayStop;
   private MetadataServer metadata;
   private ModelLog running;
@@ -82,11 +82,11 @@ public final class MasterNode {
     restore(log.upTo(index), restoring);
   }
 
-  ModelRaft.Disk backUp() {
+  RaftDisk backUp() {
     return log.upTo(running.appliedIndex());
   }
 
-  void restore(ModelRaft.Disk backup, Restoring restoring) {
+  void restore(RaftDisk backup, Restoring restoring) {
     host.crash();
     log.restore(backup, restoring);
     start();
@@ -94,9 +94,9 @@ public final class MasterNode {
 
   /** A master's directory at one instant. Immutable. */
   public static final class Image {
-    final ModelRaft.Disk disk;
+    final RaftDisk disk;
 
-    private Image(ModelRaft.Disk disk) {
+    private Image(RaftDisk disk) {
       this.disk = disk;
     }
   }

@@ -187,7 +187,7 @@ public final class MasterNodes {
 
   /** Takes a backup from the leader. Each run of the result restores all masters from it. */
   public Runnable backUp() {
-    ModelRaft.Disk backup = leader().backUp();
+    RaftDisk backup = leader().backUp();
     // The hosts differ by minutes. A restore by a clock behind the last one would need --above.
     SimHost clock = nodes.getFirst().host();
     long takenNs = clock.wallTimeNs();
@@ -203,7 +203,7 @@ public final class MasterNodes {
 
   /** Restores all masters from the directory of this one. */
   public void restoreFrom(MasterNode source) {
-    ModelRaft.Disk directory = source.image().disk;
+    RaftDisk directory = source.image().disk;
     // One clock for all restores: those of the hosts differ by minutes.
     long nowNs = nodes.getFirst().host().wallTimeNs();
     Restoring restoring = new Restoring(nowNs, nowNs);

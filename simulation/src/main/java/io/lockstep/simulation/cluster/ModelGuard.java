@@ -33,12 +33,12 @@ final class ModelGuard implements ModelRaft.Guard {
 
   private final ReplicatedLog log;
   private final Supplier<KvStore> store;
-  private final ModelRaft.Disk disk;
+  private final RaftDisk disk;
   private final RaftEvents events;
   private final Witnesses witnesses;
   private State state = State.OFF;
 
-  ModelGuard(ReplicatedLog log, Supplier<KvStore> store, ModelRaft.Disk disk, RaftEvents events) {
+  ModelGuard(ReplicatedLog log, Supplier<KvStore> store, RaftDisk disk, RaftEvents events) {
     this.log = log;
     this.store = store;
     this.disk = disk;

@@ -45,12 +45,12 @@ final class ModelLog implements ReplicatedLog {
       };
 
   /** An entry that is not durable yet. Immutable. */
-  private record Proposed(ModelRaft.Entry entry, Handler handler) {}
+  private record Proposed(RaftDisk.Entry entry, Handler handler) {}
 
   private final SimHost host;
   private final Random random;
   private final long cluster;
-  private final ModelRaft.Disk disk;
+  private final RaftDisk disk;
   private final RaftEvents events;
   private final String address;
   private final ModelRaft.Others others;
@@ -77,7 +77,7 @@ final class ModelLog implements ReplicatedLog {
       SimHost host,
       Random random,
       long cluster,
-      ModelRaft.Disk disk,
+      RaftDisk disk,
       RaftEvents events,
       String address,
       ModelRaft.Others others) {
@@ -258,9 +258,9 @@ final class ModelLog implements ReplicatedLog {
       handler.onFailed(ErrorCode.NOT_LEADER, "this master does not lead");
       return;
     }
-    underWay.add(new Proposed(new ModelRaft.Entry(raft.term(), entry.toByteArray()), handler));
+    underWay.add(new Proposed(new RaftDisk.Entry(raft.term(), entry.toByteArray()), handler));
     long nowNs = host.nowNs();
-    lastNs = Math.max(lastNs + 1, nowNs + ModelRaft.Disk.syncNs(random));
+    lastNs = Math.max(lastNs + 1, nowNs + RaftDisk.syncNs(random));
     host.after(lastNs - nowNs, "log", this::land);
   }
 

@@ -2,24 +2,20 @@ package io.lockstep.simulation.cluster;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Check;
-import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.metadata.raft.ElectionBackoff;
 import io.lockstep.metadata.raft.LeaderLease;
 import io.lockstep.metadata.raft.Votes;
+import io.lockstep.simulation.cluster.RaftDisk.Entry;
 import io.lockstep.simulation.world.SimHost;
 import io.lockstep.wire.LinkPadding;
 import io.lockstep.wire.message.LogPosition;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.stream.LongStream;
 
 /**
  * A model of Ratis for one run of one of several masters: it elects a leader, copies the leader's
@@ -40,119 +36,6 @@ final class ModelRaft {
   private static final long RELEASE_NS = 5_000_000;
 
   private static final long ALONE_NS = 200_000_000;
-
-  /** An entry with the term of the leader that proposed it; Raft's own entries have no bytes. */
-  static final class Entry {
-    private final long term;
-    private final byte[] bytes;
-
-    Entry(long term, byte[] bytes) {
-      this.term = term;
-      this.bytes = bytes;
-    }
-
-    long term() {
-      return term;
-    }
-
-    byte[] bytes() {
-      return bytes;
-    }
-  }
-
-  /** What survives a crash: the log, the newest term, and the vote in it. */
-  static final class Disk {
-    private static final long SYNC_NS = 400_000;
-
-    private final List<Entry> entries = new ArrayList<>();
-    private long term;
-    private String votedFor = "";
-
-    /** The last entry that the master's store has. */
-    private long executed;
-
-    boolean isMarkedOld;
-
-    /** By the index of the empty entry at which the state was restored from a backup. */
-    final Map<Long, Restoring> restores = new TreeMap<>();
-
-    /** The index that the master sees for an entry. It jumps at each restore. */
-    long indexAt(long entry) {
-      long skipped = 0;
-      for (Map.Entry<Long, Restoring> restore : restores.entrySet()) {
-        long at = restore.getKey();
-        if (at <= entry) {
-          skipped = restore.getValue().raised(at + skipped) - at;
-        }
-      }
-      return entry + skipped;
-    }
-
-    /** A new disk with the entries up to this {@link #indexAt index}. */
-    Disk upTo(long index) {
-      Disk copy = new Disk();
-      while (copy.last() < last() && indexAt(copy.last() + 1) <= index) {
-        copy.add(entry(copy.last() + 1));
-      }
-      copy.restores.putAll(restores);
-      copy.restores.keySet().removeIf(at -> at > copy.last());
-      return copy;
-    }
-
-    /** Replaces all entries by those of a backup. */
-    void restore(Disk backup, Restoring restoring) {
-      entries.clear();
-      entries.addAll(backup.entries);
-      restores.clear();
-      restores.putAll(backup.restores);
-      term = Math.max(term, termAt(last()));
-      add(new Entry(termAt(last()), new byte[0]));
-      restores.put(last(), restoring);
-      executed = last();
-      isMarkedOld = false;
-    }
-
-    Disk copy() {
-      Disk copy = upTo(Long.MAX_VALUE);
-      copy.term = term;
-      copy.votedFor = votedFor;
-      copy.executed = executed;
-      copy.isMarkedOld = isMarkedOld;
-      return copy;
-    }
-
-    /** Whether this disk has all entries of that one, and knows its term. */
-    boolean covers(Disk other) {
-      return term >= other.term
-          && last() >= other.last()
-          && LongStream.rangeClosed(1, other.last())
-              .allMatch(at ->
-                  termAt(at) == other.termAt(at)
-                      && Arrays.equals(entry(at).bytes, other.entry(at).bytes));
-    }
-
-    private long termAt(long index) {
-      return index == 0 ? 0 : entry(index).term();
-    }
-
-    /** The entries count from 1. */
-    Entry entry(long index) {
-      return entries.get((int) index - 1);
-    }
-
-    long last() {
-      return entries.size();
-    }
-
-    void add(Entry entry) {
-      entries.add(entry);
-    }
-
-    /** How long the next sync takes. */
-    static long syncNs(Random random) {
-      return SYNC_NS / 2 + (long) (random.nextDouble() * SYNC_NS);
-    }
-  }
 
   /** Carries messages to the other masters, which may get lost, late or overtaken. */
   interface Others {
@@ -224,7 +107,7 @@ final class ModelRaft {
   private final SimHost host;
   private final Random random;
   private final String self;
-  private final Disk disk;
+  private final RaftDisk disk;
   private final Others others;
   private final Listener listener;
   private final LeaderLease lease = new LeaderLease(ELECTION_NS);
@@ -243,7 +126,8 @@ final class ModelRaft {
   private long tickNs;
   private long backoffTickNs;
 
-  ModelRaft(SimHost host, Random random, String self, Disk disk, Others others, Listener listener) {
+  ModelRaft(
+      SimHost host, Random random, String self, RaftDisk disk, Others others, Listener listener) {
     this.host = host;
     this.random = random;
     this.self = self;
@@ -525,7 +409,7 @@ final class ModelRaft {
     LogPosition position = listener.guard().position();
     others.send(
         to,
-        append.padding().size() + entries.stream().mapToInt(entry -> entry.bytes.length).sum(),
+        append.padding().size() + entries.stream().mapToInt(entry -> entry.bytes().length).sum(),
         follower -> {
           if (follower.listener.guard().mayFollow(self, position)) {
             follower.onAppend(append, entries, sentNs);
@@ -566,7 +450,7 @@ final class ModelRaft {
     }
     commit(Math.min(append.committed(), index));
     long matched = index;
-    long syncNs = entries.isEmpty() ? 0 : Disk.syncNs(random);
+    long syncNs = entries.isEmpty() ? 0 : RaftDisk.syncNs(random);
     host.after(syncNs, "log", () -> answer(append, bound, true, matched, sentNs));
   }
 

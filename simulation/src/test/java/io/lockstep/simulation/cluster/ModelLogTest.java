@@ -46,7 +46,7 @@ class ModelLogTest extends ReplicatedLogContract {
     private final VirtualTime time = new VirtualTime();
     private final Random random = new Random(5);
     private final SimHost host = new SimHost(time, "master", new Random(6));
-    private ModelRaft.Disk disk = new ModelRaft.Disk();
+    private RaftDisk disk = new RaftDisk();
 
     @Override
     public ReplicatedLog open(RaftEvents events) {
@@ -60,7 +60,7 @@ class ModelLogTest extends ReplicatedLogContract {
     }
 
     void forgetAll() {
-      disk = new ModelRaft.Disk();
+      disk = new RaftDisk();
     }
 
     @Override
