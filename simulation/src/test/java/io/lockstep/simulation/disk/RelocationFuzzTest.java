@@ -56,7 +56,7 @@ class RelocationFuzzTest {
             "DurableFiles.sync(Files.createFile(path()).getParent());",
             "Files.createFile(path());"),
         Patch.of(Relocation.class, "withHead ? group.all : group.frozen", "group.all"),
-        Patch.of(Relocation.class, "&& object.backing().changes() == changes", ""),
+        Patch.of(Relocation.class, "&& object.backing().unsynced().changes() == changes", ""),
         Patch.of(Relocation.class, "layers.db().sync();", ""),
         Patch.of(Relocation.class, "from[index] = BlockMap.HOLE;", ""),
         Patch.of(Relocation.class, "if (object.isUnsynced()) {", "if (false) {"),

@@ -68,7 +68,7 @@ public final class InlineObjects {
   public void onCommitted(Birth birth, boolean durable) throws Outcome {
     rows.onStored(birth.key(), birth.stat);
     if (!durable) {
-      birth.object.backing().onChanged();
+      birth.object.backing().unsynced().onChanged();
     }
     birth.object.onBornInline(birth.bytes);
   }

@@ -157,7 +157,7 @@ public final class ObjectAudit {
   }
 
   private void writeBlock(ObjectBytes open, ByteBuffer whole, long at) throws IOException {
-    backing.onChanged();
+    backing.unsynced().onChanged();
     open.write(whole.clear().limit((int) Math.min(BLOCK, backing.size() - at)), at);
   }
 

@@ -30,8 +30,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the bytes of one object are on the disk, and which changes of them are not durable yet.
- * Knows nothing of marks and checksums.
+ * Where the bytes of one object are on the disk. Its {@link UnsyncedChanges} count what is not
+ * durable yet. Knows nothing of marks and checksums.
  *
  * <p>An object is one plain file until it donates or reuses blocks ({@link SharedRange}). From then
  * on it has a {@link BlockMap}, and its file is only its head layer. A new small object may begin
@@ -73,6 +73,7 @@ final class ObjectBacking implements BlockSource {
   private final Layers layers;
   private final Owner owner;
   private final BadBlocks badBlocks = new BadBlocks();
+  private final UnsyncedChanges unsynced;
 
   private @Nullable ObjectFile file;
   private @Nullable BlockMap map;
@@ -80,25 +81,8 @@ final class ObjectBacking implements BlockSource {
   private @Nullable LostLayer lostLayer;
   private long size;
   private boolean exists;
-  private boolean entryUnsynced;
   private @Nullable String failure;
 
-  /** Changes of bytes or size so far; how many are durable; how many with their times. */
-  private long changes;
-
-  private long durableChanges;
-  private long durableTimes;
-
-  /** The change that created the file. A sync that began earlier was one of its predecessor. */
-  private long created;
-
-  /** The last change of the size. */
-  private long resized;
-
-  /** The size when the last sync began. */
-  private long syncedSize;
-
-  private long writtenBytes;
   private long readOffset;
 
   /**
@@ -114,7 +98,7 @@ final class ObjectBacking implements BlockSource {
     findRow();
     this.exists = isOnDisk();
     this.size = exists ? sizeOnDisk() : 0;
-    this.syncedSize = size;
+    this.unsynced = new UnsyncedChanges(size);
   }
 
   ObjectKey key() {
@@ -138,9 +122,8 @@ final class ObjectBacking implements BlockSource {
   }
 
   void setSize(long now) {
-    resized = now == size ? resized : changes;
+    unsynced.onSize(size, now);
     size = now;
-    syncedSize = Math.min(syncedSize, now);
   }
 
   @Override
@@ -184,7 +167,7 @@ final class ObjectBacking implements BlockSource {
     long end = to >= size ? Convert.wholeBlocks(size) : to - to % BLOCK;
     if (map != null) {
       try {
-        changes++;
+        unsynced.onChanged();
         map.put(new Run(BlockMap.HOLE, BlockSums.blocks(from), end / BLOCK));
       } catch (IOException e) {
         throw stop(e);
@@ -215,67 +198,32 @@ final class ObjectBacking implements BlockSource {
 
   // ---- durability
 
-  /** Counts a change of bytes or size, before it is made. */
-  void onChanged() {
-    changes++;
-  }
-
-  /** The same for a write. */
-  void onWritten(long bytes) {
-    onChanged();
-    writtenBytes += bytes;
-  }
-
-  /** Rises with each change. */
-  long changes() {
-    return changes;
-  }
-
-  long writtenBytes() {
-    return writtenBytes;
-  }
-
-  /** Assumes that an earlier run has left changes that are not durable. */
-  void assumeUnsynced() {
-    changes = 1;
-    resized = 1;
-    entryUnsynced = true;
-  }
-
-  boolean isUnsynced() {
-    return durableChanges < changes;
-  }
-
-  boolean isSizeUnsynced() {
-    return durableChanges < resized;
-  }
-
-  long grownBytes() {
-    return size - syncedSize;
+  UnsyncedChanges unsynced() {
+    return unsynced;
   }
 
   @Nullable ObjectSync beginSync(boolean times) throws Outcome {
     checkUsable();
-    syncedSize = size;
-    writtenBytes = 0;
-    if (!isUnsynced() && !(times && durableTimes < changes)) {
+    unsynced.onSyncBegun(size);
+    if (!unsynced.needsSync(times)) {
       return null;
     }
     Path directory = path.getParent();
     if (inline != null) {
-      return new ObjectSync(layers.db(), directory, changes);
+      return new ObjectSync(layers.db(), directory, unsynced.changes());
     }
     try {
       if (!exists) {
         // A crash in a truncation to 0 may have left the map without its head.
         removeMap();
-        return new ObjectSync(null, null, directory, times, true, changes);
+        return new ObjectSync(null, null, directory, times, true, unsynced.changes());
       }
-      if (map != null && isUnsynced()) {
+      if (map != null && unsynced.isUnsynced()) {
         new LayeredFile(file(), map, layers).fit();
       }
       BlockMap changed = map != null && map.seal() ? map : null;
-      return new ObjectSync(file().hold(), changed, directory, times, entryUnsynced, changes);
+      return new ObjectSync(
+          file().hold(), changed, directory, times, unsynced.hasEntry(), unsynced.changes());
     } catch (IOException e) {
       throw stop(e);
     }
@@ -299,11 +247,7 @@ final class ObjectBacking implements BlockSource {
       stop(problem);
       return;
     }
-    durableChanges = Math.max(durableChanges, sync.changes);
-    if (sync.times) {
-      durableTimes = Math.max(durableTimes, sync.changes);
-    }
-    entryUnsynced &= !sync.entry || sync.changes < created;
+    unsynced.onSynced(sync);
   }
 
   // ---- inline objects (P35)
@@ -336,7 +280,7 @@ final class ObjectBacking implements BlockSource {
     if (inline == null) {
       return null;
     }
-    entryUnsynced = true;
+    unsynced.onEntryChanged();
     try {
       return inline.newDraft(path);
     } catch (LostLayer e) {
@@ -353,7 +297,7 @@ final class ObjectBacking implements BlockSource {
   /** The durable file is the object now. */
   void onRowRemoved() {
     inline = null;
-    entryUnsynced = false;
+    unsynced.onEntrySynced();
   }
 
   /** Makes an inline object a file at once. The disk agent waits for three syncs. */
@@ -381,8 +325,8 @@ final class ObjectBacking implements BlockSource {
    * A draft goes first. Without the row it would pass for the object, unless that has a tombstone.
    */
   private void deleteInline() throws IOException {
-    if (Files.deleteIfExists(path) || entryUnsynced) {
-      changes++;
+    if (Files.deleteIfExists(path) || unsynced.hasEntry()) {
+      unsynced.onChanged();
       if (!owner.isDeleted()) {
         DurableFiles.sync(path.getParent());
       }
@@ -446,8 +390,7 @@ final class ObjectBacking implements BlockSource {
       file = ObjectFile.open(path);
       if (!exists) {
         exists = true;
-        entryUnsynced = true;
-        created = ++changes;
+        unsynced.onCreated();
       }
       owner.onOpened();
     } else {
@@ -545,7 +488,7 @@ final class ObjectBacking implements BlockSource {
     }
     if (newSize == 0) {
       deleteFile();
-    } else if (!isUnsynced() || !layers.rules().freezesOnlySynced()) {
+    } else if (!unsynced.isUnsynced() || !layers.rules().freezesOnlySynced()) {
       BlockMap own = mapOrNew(layers.newNumber());
       layers.sharedRanges().begin(own.family());
       try {
@@ -582,7 +525,7 @@ final class ObjectBacking implements BlockSource {
     exists = false;
     size = 0;
     if (hadFile) {
-      resized = ++changes;
+      unsynced.onDeleted();
     }
   }
 
@@ -708,8 +651,8 @@ final class ObjectBacking implements BlockSource {
     } catch (IOException e) {
       throw failed(e);
     }
-    changes++;
-    entryUnsynced = true;
+    unsynced.onChanged();
+    unsynced.onEntryChanged();
     if (tryRedoRepair()) {
       resume();
     }

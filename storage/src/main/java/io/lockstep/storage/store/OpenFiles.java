@@ -81,7 +81,8 @@ public final class OpenFiles {
 
   /** Closes a file that has no reason left to be open. */
   void maybeClose(ObjectBacking object) {
-    if ((!object.isUnsynced() || object.failure() != null) && unsynced.contains(object)) {
+    if ((!object.unsynced().isUnsynced() || object.failure() != null)
+        && unsynced.contains(object)) {
       object.closeFile();
     }
   }

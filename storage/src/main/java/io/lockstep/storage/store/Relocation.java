@@ -90,7 +90,7 @@ public final class Relocation {
     }
     if (origin == null) {
       origin = object;
-      changes = object.backing().changes();
+      changes = object.backing().unsynced().changes();
     }
     // Writing to a reserved block must need no room, so it stays in the head.
     boolean withHead =
@@ -137,7 +137,7 @@ public final class Relocation {
 
   private boolean isUntouched(StoredObject object) {
     return object == origin
-        && object.backing().changes() == changes
+        && object.backing().unsynced().changes() == changes
         && object.marks().isSettled()
         && !object.isUnsynced();
   }
@@ -227,7 +227,7 @@ public final class Relocation {
   /** The database needs no sync: a sweep does that before it frees the old places. */
   private void store(StoredObject object, BlockMap map) throws Outcome {
     if (object.isUnsynced()) {
-      object.backing().onChanged();
+      object.backing().unsynced().onChanged();
       return;
     }
     try {

@@ -139,7 +139,7 @@ public final class ReservedSpace {
     backing.writeOut();
     try {
       backing.bytes();
-      backing.onChanged();
+      backing.unsynced().onChanged();
       return Holes.tryPreallocate(backing.path(), occupied().unshared(range));
     } catch (IOException e) {
       throw backing.failed(e);
@@ -241,7 +241,7 @@ public final class ReservedSpace {
     while (blocks().count() > RANGES_MAX) {
       blocks().remove(Collections.min(blocks().ranges(), Comparator.comparingLong(Range::length)));
     }
-    backing.onChanged();
+    backing.unsynced().onChanged();
     unsynced = true;
     try (DbBatch batch = layers.db().batch()) {
       byte[] regions = regions().encode();

@@ -54,7 +54,7 @@ final class Rewriting {
           rewrite(open, part);
         }
         if (chunk.end() == size && backing.map() != null) {
-          backing.onChanged();
+          backing.unsynced().onChanged();
           open.rewriteUnmappedEnd();
         }
       }
@@ -71,7 +71,7 @@ final class Rewriting {
       for (long at = part.offset(); at < part.end(); at += BLOCK) {
         if (!tryRead(open, block.clear().limit(BLOCK), at)) {
           // The length that it has given the file may still need a sync.
-          backing.onChanged();
+          backing.unsynced().onChanged();
           continue;
         }
         boolean zero = block.flip().equals(ZEROS.slice(0, block.limit()));
@@ -80,7 +80,7 @@ final class Rewriting {
           dataFrom = found == Holes.NONE ? Long.MAX_VALUE : found;
         }
         if (!zero || dataFrom < at + BLOCK) {
-          backing.onChanged();
+          backing.unsynced().onChanged();
           open.write(block.duplicate(), at);
           checks.learn(at / BLOCK, block);
         }

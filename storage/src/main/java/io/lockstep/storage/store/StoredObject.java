@@ -70,7 +70,7 @@ public final class StoredObject {
     this.reservation = new ReservedSpace(key, backing, table.layers());
     // A tombstone is durable before its file is deleted, so the file may still exist.
     if (residue || marks.tombstone()) {
-      backing.assumeUnsynced();
+      backing.unsynced().assumeUnsynced();
     }
     if (!marks.equals(ObjectMarks.NONE) && !marks.tombstone()) {
       backing.tryRedoRepair();
@@ -195,22 +195,22 @@ public final class StoredObject {
   }
 
   public boolean isUnsynced() {
-    return backing.isUnsynced();
+    return backing.unsynced().isUnsynced();
   }
 
   /** Whether a power cut may give the object another length. */
   public boolean isSizeUnsynced() {
-    return backing.isSizeUnsynced();
+    return backing.unsynced().isSizeUnsynced();
   }
 
   /** How much longer the object has become since its last sync began. */
   public long grownBytes() {
-    return backing.grownBytes();
+    return backing.unsynced().grownBytes(backing.size());
   }
 
   /** How much was written since its last sync began. */
   public long writtenBytes() {
-    return backing.writtenBytes();
+    return backing.unsynced().writtenBytes();
   }
 
   /** Releases everything that the object holds, because it leaves the memory. */
@@ -294,7 +294,7 @@ public final class StoredObject {
       if (tailCut && end < backing.size() && (!headCut || (end - 1) / BLOCK != offset / BLOCK)) {
         checks.verifyBlock(open, end / BLOCK, backing.size());
       }
-      backing.onWritten(end - offset);
+      backing.unsynced().onWritten(end - offset);
       long at = offset;
       for (ByteBuffer buffer : buffers) {
         int count = buffer.remaining();
@@ -386,7 +386,7 @@ public final class StoredObject {
         sums.cut(0);
       }
       open = backing.bytes();
-      backing.onChanged();
+      backing.unsynced().onChanged();
       open.truncate(newSize);
       backing.setSize(newSize);
       if (shrunk) {
@@ -436,7 +436,7 @@ public final class StoredObject {
     backing.writeOut();
     try {
       backing.bytes();
-      backing.onChanged();
+      backing.unsynced().onChanged();
     } catch (IOException e) {
       throw backing.onChangeFailed(e, /* open= */ null);
     }
