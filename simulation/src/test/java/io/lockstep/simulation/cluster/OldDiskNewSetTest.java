@@ -6,7 +6,6 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.SimDisk;
-import io.lockstep.storage.server.StorageDaemon;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.EnsureReplica;
@@ -48,9 +47,9 @@ class OldDiskNewSetTest {
   @Test
   void takingTheOrderIsCaught() {
     Patch.of(
-            StorageDaemon.class,
+            "io.lockstep.storage.server.ReplicaOrders",
             "member.getIncarnation() != 0",
-            "member.getIncarnation() != incarnation()")
+            "member.getIncarnation() != context.data().incarnation()")
         .assertCaughtBy(() -> new OldDiskNewSetTest().oldCopyMakesNoReplica());
   }
 }

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.IoReason;
-import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.storage.directory.OrderlyRuns;
 import io.lockstep.storage.directory.StorageDirectory;
@@ -27,7 +26,6 @@ import io.lockstep.storage.server.disk.StorageDaemonOptions;
 import io.lockstep.storage.server.objects.Listings;
 import io.lockstep.storage.server.relay.Relay;
 import io.lockstep.storage.server.repair.Scrubber;
-import io.lockstep.storage.server.repair.StaleMarks;
 import io.lockstep.storage.server.replicas.AdoptedConfigs;
 import io.lockstep.storage.server.replicas.BackupTasks;
 import io.lockstep.storage.server.replicas.LayerSweeper;
@@ -42,7 +40,6 @@ import io.lockstep.storage.server.replicas.SpaceGauge;
 import io.lockstep.storage.server.replicas.StampRecorder;
 import io.lockstep.storage.server.replicas.TallyReports;
 import io.lockstep.storage.store.InlineRows;
-import io.lockstep.wire.Convert;
 import io.lockstep.wire.DatedResponder;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
@@ -52,7 +49,6 @@ import io.lockstep.wire.Responder;
 import io.lockstep.wire.StagedWrite;
 import io.lockstep.wire.WriteBundle;
 import io.lockstep.wire.identity.Role;
-import io.lockstep.wire.message.AdoptConfig;
 import io.lockstep.wire.message.CallBack;
 import io.lockstep.wire.message.FlushSample;
 import io.lockstep.wire.message.ReplicaRow;
@@ -60,13 +56,10 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.io.IOException;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -100,14 +93,13 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final Relay relay;
   private final Admission admission;
   private final Consumer<Outcome> onFatal;
-  private final StaleMarks staleMarks;
+  private final ReplicaOrders orders;
   private final Scrubber scrubber;
   private final QuarantineTasks quarantine;
   private final ReplicaCensus census;
   private final BackupTasks backups;
   private final LeftoverSweeper leftovers;
   private final Heals heals;
-  private final Set<Long> inStep = new HashSet<>();
   private Registration registration;
   private volatile LongConsumer whenRegistered = _ -> {};
   private final RememberedRevocations revoked;
@@ -137,12 +129,12 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.listings = new Listings(context.db(), context.directories(), context.layers());
     this.relay = new Relay(context);
     this.admission = new Admission(context, configs, new RequestDispatch(context, listings, relay));
-    this.staleMarks = new StaleMarks(context);
     this.census = new ReplicaCensus(context);
     this.backups = new BackupTasks(context);
     this.heals =
         new Heals(context, master, new TallyReports(master, stamps), configs, listings, replicas);
     this.scrubber = new Scrubber(context, listings);
+    this.orders = new ReplicaOrders(context, configs, replicas, stamps, heals, scrubber);
     context.layers().trash().runOn(context::onIo);
     LayerSweeper sweeper = new LayerSweeper(context);
     this.leftovers = new LeftoverSweeper(context, quarantine, sweeper);
@@ -369,6 +361,10 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
             });
   }
 
+  private void onAdopted(Replica replica, Replica.View view) {
+    orders.onAdopted(replica, view);
+  }
+
   private void onRegistered() {
     registered = true;
     whenRegistered.accept(context.data().cluster());
@@ -394,6 +390,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
       return;
     }
     closing = true;
+    orders.close();
     context.toControl(() -> {
       if (registration != null) {
         registration.stop();
@@ -452,18 +449,15 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     }
     switch (kind) {
       case ADOPT_CONFIG ->
-          control(payload, responder, () -> adopt(request.getAdoptConfig(), responder));
+          control(payload, responder, () -> orders.adopt(request.getAdoptConfig(), responder));
       case CALL_BACK -> callBack(request.getCallBack(), request.getPadding(), payload, responder);
       case ENSURE_REPLICA ->
-          control(payload, responder, () -> ensure(request, stamps.withTally(responder)));
-      case DELETE_REPLICA ->
           control(
               payload,
               responder,
-              () ->
-                  replicas.delete(
-                      request.getDeleteReplica(),
-                      (code, message) -> answer(responder, code, message)));
+              () -> orders.ensure(request, registered, stamps.withTally(responder)));
+      case DELETE_REPLICA ->
+          control(payload, responder, () -> orders.delete(request.getDeleteReplica(), responder));
       case SCRUB_REPLICAS ->
           control(
               payload,
@@ -511,14 +505,6 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     }
   }
 
-  private static void answer(Responder responder, ErrorCode code, String message) {
-    if (code.isOk()) {
-      responder.ok();
-    } else {
-      responder.fail(code, message);
-    }
-  }
-
   private void serve(Request request, Payload payload, Responder responder) {
     if (!registered) {
       payload.release();
@@ -559,79 +545,5 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
                   (code, message) ->
                       responder.reply(echo.setCode(code.number()).setMessage(message).build())));
     }
-  }
-
-  private void adopt(AdoptConfig request, Responder responder) {
-    configs.adopt(
-        request.getConfig(),
-        (code, message) -> {
-          answer(responder, code, message);
-          if (code.isOk() && request.getHeal()) {
-            long set = request.getConfig().getSet();
-            long epoch = request.getConfig().getEpoch();
-            context.toControl(() -> maybeHeal(set, epoch));
-          }
-        });
-  }
-
-  /**
-   * An old copy must not make the replica of a new set: the true directory would return without it,
-   * and count as in step (P30). It may even repeat the incarnation that the order names, so only
-   * the master can tell. A fallback, which wants that copy, names no run.
-   */
-  private void ensure(Request request, Responder responder) {
-    boolean isForAnother =
-        !registered
-            && request.getEnsureReplica().getConfig().getMembersList().stream()
-                .filter(member -> member.getDaemon().equals(Convert.message(daemon())))
-                .anyMatch(member ->
-                    member.getMode() == MemberMode.RW.number() && member.getIncarnation() != 0);
-    if (isForAnother) {
-      responder.fail(ErrorCode.BUSY, "the master has not answered this daemon yet");
-      return;
-    }
-    try {
-      stamps.forgetDeleted(request.getEnsureReplica().getSet());
-      replicas.ensure(request.getEnsureReplica(), onEnsured(request, responder));
-    } catch (Outcome e) {
-      responder.fail(e.code(), e.getMessage());
-    }
-  }
-
-  private BiConsumer<ErrorCode, String> onEnsured(Request request, Responder responder) {
-    return (code, message) -> {
-      if (code.isOk() && request.getEnsureReplica().hasConfig()) {
-        adopt(
-            AdoptConfig.newBuilder().setConfig(request.getEnsureReplica().getConfig()).build(),
-            responder);
-        Replica replica = context.replicas().get(request.getEnsureReplica().getSet());
-        onAdopted(replica, replica.view());
-      } else {
-        answer(responder, code, message);
-      }
-    };
-  }
-
-  private void maybeHeal(long set, long epoch) {
-    if (!closing) {
-      heals.start(set, epoch);
-    }
-  }
-
-  private void onAdopted(Replica replica, Replica.View view) {
-    boolean wasHealing = heals.onEpoch(replica.set, view.epoch());
-    if (view.mode() != MemberMode.RW) {
-      inStep.remove(replica.set);
-      return;
-    }
-    if (inStep.add(replica.set)) {
-      if (wasHealing && !replica.isLost()) {
-        // This configuration has overtaken the answer to the heal's report.
-        replica.onHealed();
-      }
-      replicas.onInStep(replica.set);
-      scrubber.tick();
-    }
-    staleMarks.onInStep(replica);
   }
 }
