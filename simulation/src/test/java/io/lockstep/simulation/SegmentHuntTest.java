@@ -52,7 +52,7 @@ class SegmentHuntTest {
   void seedsWithFullListsOfCutsFindDropsWithBytes() {
     String hasRoom = "earlier < SegmentTruncations.MAX";
     Patch right = Patch.of("io.lockstep.replication.segments.Reshape", hasRoom, "false");
-    Patch wrong = SegmentMutant.DROPS_WITH_BYTES.patch().and(hasRoom, "false");
+    Patch wrong = right.and("resize(next.getOffset(), 0);", "");
     long seed =
         Seeds.of(Workload.LARGE_FILES).stream()
             .filter(each -> !problems(wrong, each).isEmpty())
