@@ -5,6 +5,7 @@
   hosts: lockstep_servers:lockstep_clients
   become: true
   any_errors_fatal: true
+  tags: [install]
   vars_files: [defaults.yml]
   tasks:
     - name: Check the package, and that no server is left out
@@ -18,6 +19,11 @@
       stat: {path: /usr/lib/lockstep/current}
       register: deb
       failed_when: at_boot and deb.stat.exists
+    - name: Check that no older version runs below feature level 6
+      shell: bash -s -- {{ prefix | quote }}/lockstep-*
+      args: {stdin: "{{ lookup('file', playbook_dir ~ '/../check-level') }}"}
+      check_mode: false
+      changed_when: false
     - name: Unpack it beside older versions
       unarchive: {src: "{{ lockstep_package }}", dest: "{{ prefix }}", creates: "{{ tree }}/unpacked"}
     - name: Note that it is whole

@@ -131,6 +131,7 @@ class Api(http.server.BaseHTTPRequestHandler):
     def answer(self, body):
         text = json.dumps(body).encode()
         self.send_response(200)
+        self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(text)))
         self.end_headers()
         self.wfile.write(text)
@@ -148,6 +149,69 @@ class Api(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+class PodsApi(Api):
+    """Knows the kinds that the charts make, but of all objects only some pods."""
+
+    def do_GET(self):
+        groups = {}
+        for version, kind in self.server.kinds | {("v1", "Pod"), ("v1", "Node")}:
+            groups.setdefault(version, []).append({"name": f"{kind.lower()}s", "kind": kind, "namespaced": kind != "Node"})
+        named = [{"name": each.split("/")[0], "versions": [{"groupVersion": each, "version": "v1"}]} for each in groups if each != "v1"]
+        answers = {
+            "/version": {"major": "1", "minor": "34", "gitVersion": "v1.34.0"},
+            "/api": {"kind": "APIVersions", "versions": ["v1"]},
+            "/apis": {"kind": "APIGroupList", "groups": named},
+            "/api/v1/namespaces/default/pods": {"kind": "PodList", "apiVersion": "v1", "items": self.server.pods},
+        }
+        for version, kinds in groups.items():
+            answers["/api/v1" if version == "v1" else f"/apis/{version}"] = {"groupVersion": version, "resources": kinds}
+        if answer := answers.get(urllib.parse.urlparse(self.path).path):
+            self.answer(answer)
+        else:
+            self.send_error(404)
+
+
+class LevelHookTest(unittest.TestCase):
+    def hooks(self, ready):
+        """Renders the chart beside a machine and a plugin of an old image."""
+        api = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), PodsApi))
+        made = render("global.image=old", "disks={/mnt/a}", chart=CHART.with_name("lockstep"), token=())
+        templates = [made[f"DaemonSet/{name}"]["spec"]["template"] for name in ("lockstep", "lockstep-csi-node")]
+        status = {"conditions": [{"type": "Ready", "status": str(ready)}]}
+        api.pods = [{**each, "spec": {**each["spec"], "nodeName": "oak"}, "status": status} for each in templates]
+        api.kinds = {(each["apiVersion"], each["kind"]) for each in made.values()}
+        threading.Thread(target=api.serve_forever).start()
+        self.addCleanup(api.shutdown)
+        server = [f"--kubeconfig={os.devnull}", f"--kube-apiserver=http://127.0.0.1:{api.server_port}"]
+        made = render(chart=CHART.with_name("lockstep"), token=["--dry-run=server", "--disable-openapi-validation", *server])
+        return {name: each["spec"] for name, each in made.items() if name.startswith("Pod/")}
+
+    def check(self, hook, version, level):
+        """Runs the hook's command as Kubernetes would, with a stand-in for the image's lockstep."""
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (work / "lockstep").write_text(
+            f"""#!/bin/sh
+            [ "$*" != --version ] || echo lockstep {version}
+            [ "$*" != "cluster status --dir /var/lib/lockstep/machine --output json" ] || echo '  "level" : {level},'
+            """
+        )
+        (work / "lockstep").chmod(0o700)
+        command = [word.replace("$$", "$") for word in hook["containers"][0]["command"]]
+        return subprocess.run(command, env={"PATH": f"{work}:{os.environ['PATH']}"}, capture_output=True, text=True, check=False)
+
+    def test_old_image_is_asked_on_its_node(self):
+        hooks = self.hooks(ready=True)
+        machine, driver = hooks["Pod/lockstep-check-level"], hooks["Pod/lockstep-csi-check-level"]
+        self.assertEqual((machine["nodeName"], machine["containers"][0]["image"]), ("oak", "old"))
+        self.assertEqual([each["mountPath"] for each in machine["containers"][0]["volumeMounts"]], ["/var/lib/lockstep", "/mnt/a"])
+        self.assertIn("runs at feature level 5", self.check(machine, "0.6.0+1", 5).stderr)
+        for hook in machine, driver:
+            self.assertEqual([self.check(hook, f"0.{n}.0+1", n).returncode for n in (3, 5, 6, 7)], [1, 1, 0, 0])
+
+    def test_cluster_that_is_stopped_or_waits_is_not_checked(self):
+        self.assertEqual(self.hooks(ready=False), {})
 
 
 class UpkeepTest(unittest.TestCase):

@@ -1,4 +1,4 @@
-{{- if hasSuffix "/lockstep:0.3.0" .Values.global.image }}
+{{- if regexMatch "/lockstep:0[.][3-5][.]0$" .Values.global.image }}
 {{- fail (printf "the image %s is older than this chart: add --set global.image=NAME with version %s" .Values.global.image .Chart.AppVersion) }}
 {{- end }}
 

@@ -1,0 +1,1 @@
+../../lockstep-csi/templates/level.yaml
