@@ -47,7 +47,13 @@ public final class StartWatch implements AutoCloseable {
 
   private void run(long lookNs, BiConsumer<Kind, String> onStuck) {
     StallDetector standstill = new StallDetector();
+    long excusedNs = queuedNs();
     for (long look = 0; !Background.await(closed, lookNs, false); look++) {
+      // The time in which the start has waited for a processor does not count.
+      if (queuedNs() - excusedNs >= StallDetector.LOOK_NS) {
+        excusedNs += StallDetector.LOOK_NS;
+        continue;
+      }
       Map<String, String> files = openFiles();
       boolean waits = waitsForDisk();
       // Without counters, a slow disk cannot be told from one that hangs, and the start goes on.
@@ -73,7 +79,19 @@ public final class StartWatch implements AutoCloseable {
     return "the start has made no progress for "
         + StallDetector.LOOKS_MAX
         + " s: "
-        + (waits ? "the disk of " + directory + " hangs" : suspect + " is probably damaged");
+        + (waits
+            ? "the disk of " + directory + " hangs"
+            : "either the machine is overloaded, or "
+                + suspect
+                + " is damaged; another start shows which");
+  }
+
+  /**
+   * The time that the opening thread has spent in the run queue; 0 if the kernel does not count.
+   */
+  private long queuedNs() {
+    String[] counters = lines(opener.resolve("schedstat"), "").split(" ", -1);
+    return counters.length > 1 ? Long.parseLong(counters[1]) : 0;
   }
 
   /** The open files of the directory, with their offsets. */
