@@ -37,7 +37,7 @@ public record MountOptions(
   private static final int THREADS = 8;
   private static final int THREADS_IDLE_MAX = 24;
   private static final int THREADS_MAX = 512;
-  private static final long READY_NS = TimeUnit.SECONDS.toNanos(10);
+  private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
 
   public MountOptions {
     kernelOptions = List.copyOf(kernelOptions);

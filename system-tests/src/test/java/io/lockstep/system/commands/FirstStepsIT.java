@@ -38,6 +38,19 @@ class FirstStepsIT {
     }
   }
 
+  @Test
+  void interruptedInitIsRepeated() throws Exception {
+    try (Machines machines = new Machines("repeated-init", 1)) {
+      Operator operator = machines.operator(1);
+      String init = "lockstep cluster init --dir ~/x --listen " + Machines.address(1);
+      operator.tries(
+          init + " & until test -e ~/x/log/master.err; do sleep 0.01; done; kill -9 $!; wait");
+      assertThat(shown(operator.tries(init + " --machine other"))).contains("has begun a cluster");
+      assertThat(operator.types(init + " --port 15000").out()).contains("lockstep join");
+      assertThat(shown(operator.tries(init))).contains("belongs to a cluster already");
+    }
+  }
+
   private static String shown(Said said) {
     System.out.print(said.out() + said.err());
     return said.err().strip();

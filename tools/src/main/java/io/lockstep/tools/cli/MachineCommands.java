@@ -143,7 +143,8 @@ final class MachineCommands {
         return 0;
       }
       mounts(of).start();
-      return ProcessTable.print(output, new LocalProcesses(cluster(of), _ -> {}).status());
+      return ProcessTable.print(
+          output, new LocalProcesses(cluster(of), _ -> {}).statusAfterStart());
     }
 
     void maybeAdviseBoot() throws IOException, UserError {
@@ -264,19 +265,30 @@ final class MachineCommands {
       metrics.keepIfNew(where.directory());
       cache.keepIfNew(where.directory());
       if (backup == null) {
-        machine.init(self.file(listen), self.disks);
+        machine.init(self.file(listen), self.disks, () -> invite(machine));
       } else {
         try (InputStream in = new BufferedInputStream(Files.newInputStream(backup))) {
           new ClusterReturn(where.cluster(where.directory()), where.progress())
               .run(Restore.open(in), self.file(listen), self.disks, key.wishes());
         }
-      }
-      where.maybeAdviseBoot();
-      // The output of a script goes into logs, where no token belongs.
-      if (!ifMissing.isGiven()) {
-        print(spec, machine.token(2, Duration.ofDays(1)));
+        try {
+          where.cluster(where.directory()).repeatWhileSlow(() -> invite(machine));
+        } catch (Outcome e) {
+          throw UserError.failed(
+              "the cluster is restored, but made no token: %s; next: lockstep cluster token",
+              e.getMessage());
+        }
       }
       return ifMissing.report(true);
+    }
+
+    /** The output of a script goes into logs, where no token belongs. */
+    private void invite(Machine machine) throws UserError, IOException, Outcome {
+      JoinToken token = ifMissing.isGiven() ? null : machine.token(2, Duration.ofDays(1));
+      where.maybeAdviseBoot();
+      if (token != null) {
+        print(spec, token);
+      }
     }
   }
 
@@ -409,7 +421,7 @@ final class MachineCommands {
       }
       where.maybeAdviseBoot();
       return ProcessTable.print(
-          output, new LocalProcesses(where.cluster(directory), _ -> {}).status());
+          output, new LocalProcesses(where.cluster(directory), _ -> {}).statusAfterStart());
     }
 
     private void refuseDifferences(Optional<JoinToken> given) throws UserError, IOException {

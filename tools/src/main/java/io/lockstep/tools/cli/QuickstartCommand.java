@@ -109,7 +109,7 @@ final class QuickstartCommand implements Callable<Integer> {
     cache.keepIn(directory);
     LocalCluster cluster = new LocalCluster(directory, LocalCluster.launcher(), false, Map.of());
     new Quickstart(cluster, progress).start(mountPoint(directory), masters);
-    List<LocalProcesses.Row> rows = new LocalProcesses(cluster, _ -> {}).status();
+    List<LocalProcesses.Row> rows = new LocalProcesses(cluster, _ -> {}).statusAfterStart();
     boolean well = rows.stream().allMatch(LocalProcesses.Row::isWell);
     progress.accept(well ? "ready" : "started, but not all of it answers");
     int exitCode = ProcessTable.print(output, rows);

@@ -297,6 +297,11 @@ public record ClusterDirectory(Path top) {
     return top.resolve("joining");
   }
 
+  /** Exists from the beginning of {@code cluster init} until its last step is done. */
+  public Path foundingFile() {
+    return top.resolve("founding");
+  }
+
   /** Name and address of this machine. */
   public Path machineFile() {
     return top.resolve("machine");

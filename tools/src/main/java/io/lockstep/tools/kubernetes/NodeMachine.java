@@ -139,7 +139,7 @@ public final class NodeMachine {
           MachineFile.of(PoolNode.machineName(node, life), address, HostPort.MASTER_PORT)
               .inZone(zone);
       if (token.isEmpty()) {
-        machine.init(self, usable);
+        machine.init(self, usable, () -> {});
         return;
       }
       try {

@@ -1,7 +1,9 @@
 package io.lockstep.tools.local;
 
 import io.lockstep.core.DurableFiles;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.fs.kernel.PidNamespace;
 import io.lockstep.metadata.store.MasterDirectory;
@@ -34,6 +36,9 @@ import java.util.stream.IntStream;
  * launcher and recorded, so that a later command finds it. Confined to its caller.
  */
 public final class LocalCluster {
+  /** The usual timeout of a {@link StartDeadline}. */
+  public static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
+
   private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(30);
 
   private static final long TERMINATE_NS = TimeUnit.SECONDS.toNanos(25);
@@ -241,22 +246,52 @@ public final class LocalCluster {
     return options;
   }
 
-  /** Waits until the process is ready. */
-  public ReadyFile awaitReady(String role, long timeoutNs) throws IOException, UserError {
-    StartDeadline deadline = new StartDeadline(timeoutNs, System.nanoTime());
+  /** Begins the time for one step of a start. */
+  public StartDeadline deadline(long timeoutNs) {
+    return new StartDeadline(
+        () ->
+            directory.records().processes().values().stream()
+                .filter(ProcessIdentity::isAlive)
+                .map(process -> Path.of("/proc/" + process.pid()))
+                .toList(),
+        timeoutNs,
+        System.nanoTime());
+  }
 
+  /** A step of a start that asks the masters, and can be repeated. */
+  public interface Step {
+    void run() throws IOException, UserError, Outcome;
+  }
+
+  /** Repeats the step while it gets no answer in time, until its {@link StartDeadline} is over. */
+  public void repeatWhileSlow(Step step) throws IOException, UserError, Outcome {
+    StartDeadline deadline = deadline(READY_NS);
+    while (true) {
+      try {
+        step.run();
+        return;
+      } catch (Outcome e) {
+        checkMastersRun();
+        if (e.code() != ErrorCode.TIMED_OUT || deadline.isOver(System.nanoTime())) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Waits until the process is ready. The timeout is that of a {@link StartDeadline}. */
+  public ReadyFile awaitReady(String role, long timeoutNs) throws IOException, UserError {
+    StartDeadline deadline = deadline(timeoutNs);
     while (true) {
       Optional<ReadyFile> ready = ready(role);
       if (ready.isPresent()) {
         return ready.get();
       }
-      Optional<ProcessIdentity> live = live(role);
-
-      if (live.isEmpty()) {
+      if (live(role).isEmpty()) {
         throw UserError.failed("%s did not start: %s", role, lastWords(role));
       }
       checkMastersRun();
-      if (deadline.isOver(Path.of("/proc/" + live.get().pid()), System.nanoTime())) {
+      if (deadline.isOver(System.nanoTime())) {
         throw UserError.failed(
             "%s is not ready after %d s%s; its log is %s",
             role,

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -69,7 +70,21 @@ public final class LocalProcesses {
     }
   }
 
-  /** The same, on a connection that the caller has. */
+  /** The same after a start: a busy machine gets more than one probe's time for its answers. */
+  public List<Row> statusAfterStart() throws IOException, UserError {
+    StartDeadline deadline = cluster.deadline(3 * Probe.ANSWER_NS);
+    while (true) {
+      List<Row> rows = status();
+      if (rows.stream().noneMatch(row -> row.state() == ProcessState.NOT_ANSWERING)
+          || deadline.isOver(System.nanoTime())) {
+        return rows;
+      }
+      // The probe of a suspended process returns at once.
+      LockSupport.parkNanos(Probe.ANSWER_NS / 10);
+    }
+  }
+
+  /** The same as {@link #status()}, on a connection that the caller has. */
   public List<Row> status(AdminConnection connection, MountProbe mounts)
       throws IOException, UserError {
     Map<String, ProcessIdentity> known = directory.records().processes();

@@ -2,54 +2,69 @@ package io.lockstep.tools.local;
 
 import io.lockstep.core.DurableFiles;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /**
- * The time that a process has for its start. Waiting for a processor does not count. Confined to
- * its caller.
+ * The time for one step of a start. It runs only while the processes of the cluster's directory are
+ * idle, and not while one of them computes, or waits for a processor or a disk. Confined to its
+ * caller.
  */
-final class StartDeadline {
-  /** Even a starved process gets only so many times the timeout. */
-  private static final int STRETCH_MAX = 5;
+public final class StartDeadline {
+  /** A process may be busy with other work for ever, so a step gets only so many timeouts. */
+  private static final int STRETCH_MAX = 30;
 
+  /** Each look reads a file of each thread. */
+  private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  /** Finds the directories of the processes in {@code /proc}. */
+  interface Processes {
+    List<Path> list() throws IOException;
+  }
+
+  private final Processes processes;
   private final long startNs;
   private final long timeoutNs;
-  private long allowedNs;
+  private long lookedNs;
+  private long idleNs;
 
-  StartDeadline(long timeoutNs, long nowNs) {
+  StartDeadline(Processes processes, long timeoutNs, long nowNs) {
+    this.processes = processes;
     this.startNs = nowNs;
+    this.lookedNs = nowNs;
     this.timeoutNs = timeoutNs;
-    this.allowedNs = timeoutNs;
   }
 
-  /**
-   * @param process its directory in {@code /proc}
-   */
-  boolean isOver(Path process, long nowNs) {
-    if (nowNs - startNs >= allowedNs) {
-      allowedNs = Math.min(timeoutNs + starvedNs(process), STRETCH_MAX * timeoutNs);
+  /** What a look finds counts for the whole time since the last one. */
+  public boolean isOver(long nowNs) throws IOException {
+    if (nowNs - lookedNs >= LOOK_NS) {
+      if (processes.list().stream().noneMatch(StartDeadline::isBusy)) {
+        idleNs += nowNs - lookedNs;
+      }
+      lookedNs = nowNs;
     }
-    return nowNs - startNs >= allowedNs;
+    return idleNs >= timeoutNs || nowNs - startNs >= STRETCH_MAX * timeoutNs;
   }
 
-  /** The longest time that one of its threads has spent in the kernel's run queue. */
-  private static long starvedNs(Path process) {
+  private static boolean isBusy(Path process) {
     try {
-      return DurableFiles.list(process.resolve("task")).stream()
-          .mapToLong(StartDeadline::queuedNs)
-          .max()
-          .orElse(0);
+      return DurableFiles.list(process.resolve("task")).stream().anyMatch(StartDeadline::works);
     } catch (IOException _) {
-      return 0; // The process has ended.
+      return false; // The process has ended.
     }
   }
 
-  private static long queuedNs(Path thread) {
+  private static boolean works(Path thread) {
     try {
-      return Long.parseLong(Files.readString(thread.resolve("schedstat")).split(" ", -1)[1]);
+      String stat = Files.readString(thread.resolve("stat"), StandardCharsets.ISO_8859_1);
+      // The state follows the thread's name, which is in parentheses.
+      String state = stat.substring(stat.lastIndexOf(')') + 1);
+      return state.startsWith(" R") || state.startsWith(" D");
     } catch (IOException _) {
-      return 0; // The thread has ended, or this kernel does not count.
+      return false; // The thread has ended.
     }
   }
 }

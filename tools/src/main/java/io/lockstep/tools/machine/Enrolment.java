@@ -1,7 +1,9 @@
 package io.lockstep.tools.machine;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.ClusterIdFile;
@@ -64,7 +66,7 @@ final class Enrolment {
 
   /** Asks the masters of the token for a certificate. */
   static void join(JoinToken token, String machine, ClusterDirectory directory)
-      throws IOException, Outcome {
+      throws IOException, UserError, Outcome {
     Path pending = pending(directory);
     KeyRequest key;
     if (Files.exists(pending)) {
@@ -91,6 +93,13 @@ final class Enrolment {
       }
       SecretFile.write(directory.secretFile(), certified);
       end(directory);
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.TIMED_OUT) {
+        throw e;
+      }
+      throw UserError.failed(
+          "%s; check that a master runs and can be reached at %s, then repeat this command",
+          e.getMessage(), String.join(", ", token.getMastersList()));
     }
   }
 }

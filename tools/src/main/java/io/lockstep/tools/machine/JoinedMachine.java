@@ -142,7 +142,7 @@ public record JoinedMachine(LocalCluster cluster, Consumer<String> progress) {
   }
 
   private void refuseIfIll() throws IOException, UserError {
-    for (LocalProcesses.Row row : new LocalProcesses(cluster, _ -> {}).status()) {
+    for (LocalProcesses.Row row : new LocalProcesses(cluster, _ -> {}).statusAfterStart()) {
       if (!row.isWell()) {
         throw UserError.failed(
             "this machine is set up, but its %s is %s; next: lockstep doctor",

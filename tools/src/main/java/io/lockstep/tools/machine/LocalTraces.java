@@ -50,6 +50,7 @@ record LocalTraces(ClusterDirectory directory, Consumer<String> progress) {
     Files.deleteIfExists(SigningKeyFile.beside(directory.secretFile()).path());
     Files.deleteIfExists(directory.secretFile());
     Files.deleteIfExists(directory.joiningFile());
+    Files.deleteIfExists(directory.foundingFile());
     Files.deleteIfExists(directory.machineFile());
     Files.deleteIfExists(directory.mastersFile());
     Files.deleteIfExists(directory.wantedMastersFile());

@@ -1,5 +1,6 @@
 package io.lockstep.tools.machine;
 
+import static io.lockstep.tools.local.LocalCluster.READY_NS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.lockstep.core.DurableFiles;
@@ -11,6 +12,7 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.cluster.DiskList;
+import io.lockstep.tools.config.Differences;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.local.LocalCluster;
 import io.lockstep.tools.local.LocalMirrorService;
@@ -43,7 +45,6 @@ import java.util.function.Consumer;
  * machines a master. Confined to its caller.
  */
 public final class Machine {
-  private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
   private static final long ASK_NS = TimeUnit.SECONDS.toNanos(10);
 
   private final LocalCluster cluster;
@@ -61,8 +62,45 @@ public final class Machine {
     this.progress = progress;
   }
 
-  /** Makes this the first machine of a new cluster, with the data on these disks, and starts it. */
-  public void init(MachineFile self, List<Path> disks) throws IOException, UserError, Outcome {
+  /**
+   * Makes this the first machine of a new cluster, with the data on these disks, and starts it.
+   * Until the last step is done, a repeated call goes on where this one has ended.
+   */
+  public void init(MachineFile self, List<Path> disks, LocalCluster.Step last)
+      throws IOException, UserError, Outcome {
+    if (directory.hasJoined() && Files.exists(directory.foundingFile())) {
+      resumeFounding(self, disks);
+    } else {
+      found(self, disks);
+    }
+    try {
+      startAsBefore();
+      cluster.repeatWhileSlow(last);
+    } catch (UserError | Outcome e) {
+      throw UserError.failed(
+          "%s; the cluster is not set up yet; to finish that, repeat this command", e.getMessage());
+    }
+    Files.deleteIfExists(directory.foundingFile());
+  }
+
+  /** The address may differ from that of the first try, whose port was perhaps taken. */
+  private void resumeFounding(MachineFile self, List<Path> disks) throws IOException, UserError {
+    MachineFile before = MachineFile.read(directory.machineFile());
+    Differences differences = new Differences();
+    differences.compare("--machine", before.name(), self.name());
+    if (!disks.isEmpty()) {
+      new JoinedMachine(cluster, progress).compareDisks(disks, differences);
+    }
+    differences.refuse("this machine has begun a cluster", "repeat the command with those values");
+    progress.accept("going on with the unfinished cluster init");
+    if (!self.equals(before)) {
+      cluster.stop(directory.roles());
+      known.move(before.masterAddress(), self.masterAddress());
+      self.write(directory.machineFile());
+    }
+  }
+
+  private void found(MachineFile self, List<Path> disks) throws IOException, UserError, Outcome {
     refuseIfMember();
     if (MasterDirectory.clusterOf(known.own()) != 0) {
       throw UserError.failed(
@@ -72,8 +110,8 @@ public final class Machine {
     prepare(self, List.of(self.masterAddress()), disks);
     PrivateDirectory.make(directory.data(ClusterDirectory.MASTER));
     Files.deleteIfExists(directory.joiningFile());
+    DurableFiles.replace(directory.foundingFile(), new byte[0]);
     Enrolment.first(self.name(), directory);
-    start();
   }
 
   /**
@@ -264,9 +302,9 @@ public final class Machine {
   private void finishJoining() throws IOException, UserError {
     if (!isClient()) {
       try {
-        startWithMasterIfFewerThan(known.wanted());
+        cluster.repeatWhileSlow(() -> startWithMasterIfFewerThan(known.wanted()));
         try (AdminConnection connection = known.connect()) {
-          DemoVolume.maybeCreate(connection, progress);
+          cluster.repeatWhileSlow(() -> DemoVolume.maybeCreate(connection, progress));
         }
       } catch (UserError | Outcome e) {
         throw UserError.failed(
@@ -332,6 +370,8 @@ public final class Machine {
       throws IOException, UserError {
     refuseIfMember();
     new LocalDisks(directory, progress).begin(disks);
+    // An init may have ended before its certificate, and this may be a join.
+    Files.deleteIfExists(directory.foundingFile());
     describe(self, masters);
   }
 
@@ -361,6 +401,7 @@ public final class Machine {
     if (isJoining()) {
       finishJoining();
     }
+    Files.deleteIfExists(directory.foundingFile());
   }
 
   /** After {@link #start}: what to do, if this machine's processes wait for the migration. */
@@ -503,6 +544,7 @@ public final class Machine {
       options.addAll(words.subList(1, words.size()));
     }
     options.addAll(cluster.adopt(role));
+    Files.deleteIfExists(directory.foundingFile());
     directory.becomeLatest();
     return options;
   }

@@ -6,6 +6,7 @@ import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import io.lockstep.tools.local.LocalCluster;
+import io.lockstep.tools.local.StartDeadline;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.ListMastersReply;
@@ -26,9 +27,9 @@ record MasterArrival(LocalCluster cluster, AdminConnection connection) {
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
   void await(String name) throws IOException, UserError {
-    long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(WAIT_S);
+    StartDeadline deadline = cluster.deadline(TimeUnit.SECONDS.toNanos(WAIT_S));
     long goal = Long.MAX_VALUE;
-    while (System.nanoTime() - deadlineNs < 0) {
+    while (!deadline.isOver(System.nanoTime())) {
       Optional<ReadyFile> own = cluster.ready(ClusterDirectory.MASTER);
       if (own.isEmpty()) {
         throw UserError.failed(

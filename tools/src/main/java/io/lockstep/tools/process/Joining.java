@@ -11,7 +11,9 @@ import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.tools.UserError;
 import io.lockstep.tools.cluster.AdminConnection;
 import io.lockstep.tools.cluster.ClusterAddress;
+import io.lockstep.tools.cluster.Probe;
 import io.lockstep.tools.config.MasterSettings;
+import io.lockstep.tools.records.ProcessState;
 import io.lockstep.wire.message.JoinMasters;
 import io.lockstep.wire.message.ListMasters;
 import io.lockstep.wire.message.Request;
@@ -77,7 +79,18 @@ record Joining(
   private static long cluster(MasterSettings settings, List<String> others) throws UserError {
     Request request = Request.newBuilder().setListMasters(ListMasters.getDefaultInstance()).build();
     try (AdminConnection connection = connect(settings, others)) {
-      return connection.ask(request, ASK_NS).getListMasters().getCluster();
+      while (true) {
+        try {
+          return connection.ask(request, ASK_NS).getListMasters().getCluster();
+        } catch (Outcome e) {
+          // Like a storage daemon, it waits for slow masters. But a wrong port is reported.
+          if (e.code() != ErrorCode.TIMED_OUT
+              || Probe.masters(connection, others, ASK_NS) == ProcessState.DEAD) {
+            throw e;
+          }
+          LOG.warn("still waiting for the masters {}: {}", others, e.getMessage());
+        }
+      }
     } catch (Outcome e) {
       throw UserError.failed("cannot join %s: %s", others, e.getMessage());
     }

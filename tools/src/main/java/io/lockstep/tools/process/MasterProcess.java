@@ -56,7 +56,9 @@ import java.util.function.Supplier;
  */
 public final class MasterProcess {
   private static final int INBOX_MAX = 16_384;
-  private static final long LEAD_NS = TimeUnit.SECONDS.toNanos(60);
+
+  /** As long as its unit waits. A command that starts the master has a deadline of its own. */
+  private static final long LEAD_NS = TimeUnit.HOURS.toNanos(1);
 
   private static final long FULL_PAUSE_MS = 5_000;
 

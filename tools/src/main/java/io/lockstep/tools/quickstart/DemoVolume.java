@@ -35,7 +35,9 @@ public final class DemoVolume {
     long deadlineNs = System.nanoTime() + ASK_NS;
     for (long alive = alive(connection); alive < REPLICAS; alive = alive(connection)) {
       if (System.nanoTime() - deadlineNs >= 0) {
-        throw UserError.failed("only %d of %d storage daemons registered", alive, REPLICAS);
+        throw new Outcome(
+            ErrorCode.TIMED_OUT,
+            "only " + alive + " of " + REPLICAS + " storage daemons have registered");
       }
       LockSupport.parkNanos(POLL_NS);
     }

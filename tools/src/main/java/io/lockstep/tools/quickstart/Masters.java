@@ -12,7 +12,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -23,8 +22,6 @@ import java.util.stream.Stream;
  * its caller.
  */
 public final class Masters {
-  private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
-
   private final LocalCluster cluster;
   private final ClusterDirectory directory;
 
@@ -56,7 +53,7 @@ public final class Masters {
       String role = each.getKey();
       if (isNew && !role.equals(first)) {
         // A master gives up joining sooner than the first one starts on a busy machine.
-        cluster.awaitReady(first, READY_NS);
+        awaitReady(cluster, first);
       }
       progress.accept("starting " + role);
       cluster.startMaster(role, each.getValue(), role.equals(first) ? "" : othersOf(role));
@@ -68,8 +65,23 @@ public final class Masters {
   public void add(Consumer<String> progress) throws IOException, UserError {
     start(Math.min(directory.masters().size() + 1, ClusterDirectory.MASTERS_MAX), progress);
     for (String role : directory.masters()) {
-      cluster.awaitReady(role, READY_NS);
+      awaitReady(cluster, role);
     }
+  }
+
+  /** Waits for any process of a quickstart. One that has ended has said what to do. */
+  static void awaitReady(LocalCluster cluster, String role) throws IOException, UserError {
+    try {
+      cluster.awaitReady(role, LocalCluster.READY_NS);
+    } catch (UserError e) {
+      throw cluster.live(role).isEmpty() ? e : unfinished(e);
+    }
+  }
+
+  static UserError unfinished(Exception cause) {
+    return UserError.failed(
+        "%s; the other processes keep running; to finish the start, repeat this command",
+        cause.getMessage());
   }
 
   private int choosePort(String role, boolean alone, Consumer<String> progress)

@@ -27,7 +27,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
@@ -36,7 +35,8 @@ import java.util.function.Consumer;
  * Confined to its caller.
  */
 public final class Quickstart {
-  private static final long READY_NS = TimeUnit.SECONDS.toNanos(60);
+  /** The mount starts beside the daemons, and has to outwait all steps before its volume exists. */
+  private static final String MOUNT_WAIT = "--wait=1h";
 
   /** The session of an older mount that was killed prevents a raise until it ends. */
   private static final long DEAD_SESSION_NS = Times.DEFAULT.leaseLifeNs() * 3 / 2;
@@ -81,6 +81,11 @@ public final class Quickstart {
             directory.top());
       }
       startLocked(mountPoint, masters);
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.TIMED_OUT) {
+        throw e;
+      }
+      throw Masters.unfinished(e);
     }
   }
 
@@ -93,7 +98,7 @@ public final class Quickstart {
     String master = new Masters(cluster).start(masters, progress);
     ClusterAddress address = new ClusterAddress(List.of(master.split(",")), directory.secretFile());
     if (old) {
-      migrate(address);
+      cluster.repeatWhileSlow(() -> migrate(address));
     }
     for (String role : directory.storages()) {
       if (cluster.needsStart(role, progress)) {
@@ -106,29 +111,29 @@ public final class Quickstart {
       progress.accept("starting mount on " + mount.directory());
       directory.keepMountPoint(mount.directory());
       cluster.startMount(
-          ClusterDirectory.MOUNT, master, DemoVolume.NAME, mount.directory(), List.of("--wait=60"));
+          ClusterDirectory.MOUNT, master, DemoVolume.NAME, mount.directory(), List.of(MOUNT_WAIT));
     }
     for (String role : directory.roles()) {
       if (!role.equals(ClusterDirectory.MOUNT) && !directory.disks().isMissing(role)) {
-        cluster.awaitReady(role, READY_NS);
+        Masters.awaitReady(cluster, role);
       }
     }
     try (AdminConnection connection = AdminConnection.open(address)) {
-      DemoVolume.ensure(connection, progress);
+      cluster.repeatWhileSlow(() -> DemoVolume.ensure(connection, progress));
     }
     progress.accept("waiting for the mount");
-    cluster.awaitReady(ClusterDirectory.MOUNT, READY_NS);
+    Masters.awaitReady(cluster, ClusterDirectory.MOUNT);
     directory.becomeLatest();
     try (AdminConnection connection = AdminConnection.open(address)) {
-      LostDisks.rebuild(connection, progress);
-      raiseLevel(connection, mounted ? 0 : DEAD_SESSION_NS);
+      cluster.repeatWhileSlow(() -> LostDisks.rebuild(connection, progress));
+      cluster.repeatWhileSlow(() -> raiseLevel(connection, mounted ? 0 : DEAD_SESSION_NS));
     }
   }
 
   /** Comes before the storage daemons and the mount, which the leader would refuse. */
   private void migrate(ClusterAddress address) throws IOException, UserError, Outcome {
     for (String role : directory.masters()) {
-      cluster.awaitReady(role, READY_NS);
+      Masters.awaitReady(cluster, role);
     }
     // The log also has the mounts that were killed, and their unsent work has died with them.
     boolean allDead =

@@ -2,9 +2,12 @@ package io.lockstep.tools.local;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
 import io.lockstep.tools.cluster.ClusterDirectory;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -12,6 +15,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class LocalClusterTest {
+  @Test
+  void stepIsRepeatedOnlyWhileItTimesOut(@TempDir Path top) {
+    LocalCluster cluster = new LocalCluster(new ClusterDirectory(top), top, false, Map.of());
+    Iterator<ErrorCode> answers =
+        List.of(ErrorCode.TIMED_OUT, ErrorCode.TIMED_OUT, ErrorCode.EXISTS).iterator();
+    LocalCluster.Step step =
+        () -> {
+          ErrorCode code = answers.next();
+          throw new Outcome(code, code.name());
+        };
+    assertThatThrownBy(() -> cluster.repeatWhileSlow(step)).hasMessageContaining("EXISTS");
+  }
+
   @Test
   void daemonThatWaitsForADeadMasterIsNotBlamed(@TempDir Path top) throws Exception {
     Path launcher =

@@ -1,30 +1,48 @@
 package io.lockstep.tools.local;
 
+import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class StartDeadlineTest {
-  @TempDir private Path process;
-  private final StartDeadline deadline = new StartDeadline(60, 0);
+  @TempDir private Path proc;
+  private final StartDeadline deadline =
+      new StartDeadline(
+          () -> List.of(proc.resolve("ended"), proc.resolve("7")), SECONDS.toNanos(60), 0);
 
-  @Test
-  void withoutCountersTheTimeoutHolds() {
-    assertThat(deadline.isOver(process, 59)).isFalse();
-    assertThat(deadline.isOver(process, 60)).isTrue();
+  private boolean isOver(long second, String state) throws IOException {
+    Path thread = Files.createDirectories(proc.resolve("7/task/8"));
+    Files.writeString(thread.resolve("stat"), "8 (a) R (b) " + state + " 1 7\n");
+    return deadline.isOver(SECONDS.toNanos(second));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"S", "T"})
+  void idleOrSuspendedProcessesGetTheTimeout(String state) throws IOException {
+    assertThat(isOver(59, state)).isFalse();
+    assertThat(isOver(60, state)).isTrue();
   }
 
   @Test
-  void waitingForAProcessorDoesNotCountUpToALimit() throws IOException {
-    Path counters = Files.createDirectories(process.resolve("task/7")).resolve("schedstat");
-    Files.writeString(counters, "5 50 9\n");
-    assertThat(deadline.isOver(process, 109)).isFalse();
-    Files.writeString(counters, "9 280 20\n");
-    assertThat(deadline.isOver(process, 299)).isFalse();
-    assertThat(deadline.isOver(process, 300)).isTrue();
+  void waitingForAProcessorOrADiskDoesNotCount() throws IOException {
+    assertThat(isOver(30, "S")).isFalse();
+    assertThat(isOver(500, "R")).isFalse();
+    assertThat(isOver(1000, "D")).isFalse();
+    assertThat(isOver(1029, "S")).isFalse();
+    assertThat(isOver(1030, "S")).isTrue();
+  }
+
+  @Test
+  void processThatIsAlwaysBusyEndsTheWaitAtLast() throws IOException {
+    assertThat(isOver(1799, "R")).isFalse();
+    assertThat(isOver(1800, "R")).isTrue();
   }
 }
