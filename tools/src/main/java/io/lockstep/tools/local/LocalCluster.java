@@ -17,6 +17,7 @@ import io.lockstep.tools.records.ProcessIdentity;
 import io.lockstep.tools.records.ReadyFile;
 import io.lockstep.wire.message.DownReason;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -185,6 +186,9 @@ public final class LocalCluster {
     if (!endsWithCaller) {
       // A session of its own, so that Ctrl-C and hangup of the terminal do not reach it.
       command.add("setsid");
+      // It begins only once it is recorded. If this command ended before, no later one would find
+      // it.
+      command.addAll(List.of("sh", "-c", "read -r recorded && exec \"$@\" </dev/null", "sh"));
     }
     command.add(launcher.toString());
     command.addAll(name);
@@ -199,14 +203,16 @@ public final class LocalCluster {
             .redirectOutput(directory.errorFile(role).toFile())
             .directory(directory.top().toFile());
     builder.environment().putAll(environment);
-    if (!endsWithCaller) {
-      builder.redirectInput(Path.of("/dev/null").toFile());
-    }
     Process child = builder.start();
     children.put(role, child);
     Optional<ProcessIdentity> started = ProcessIdentity.of(child.pid());
     if (started.isPresent()) {
       directory.records().started(role, started.get());
+    }
+    if (!endsWithCaller) {
+      try (OutputStream input = child.getOutputStream()) {
+        input.write('\n');
+      }
     }
   }
 
