@@ -5,17 +5,15 @@ import static io.lockstep.linux.Constants.O_NOFOLLOW;
 import static io.lockstep.linux.Constants.O_PATH;
 import static io.lockstep.linux.FileCalls.FILES;
 
+import io.lockstep.fs.kernel.HeldNodes;
 import io.lockstep.fs.kernel.ProgramDescriptor;
-import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +30,7 @@ final class BindRoots {
   private record Bind(int id, String root) {}
 
   private final int device;
+  private final WatchedNamespaces namespaces = new WatchedNamespaces(HeldNodes.TICK_NS * 3 / 2);
 
   /** Each is opened only once, because an umount at that moment would fail as busy. */
   private Map<Bind, Long> known = Map.of();
@@ -45,23 +44,13 @@ final class BindRoots {
 
   Set<Long> find() {
     Map<Bind, Long> found = new HashMap<>();
-    Set<Path> namespaces = new HashSet<>();
-    for (String process : Objects.requireNonNullElse(new File("/proc").list(), new String[0])) {
-      Path directory = Path.of("/proc", process);
-      try {
-        if (Character.isDigit(process.charAt(0))
-            && namespaces.add(Files.readSymbolicLink(directory.resolve("ns/mnt")))) {
-          search(directory, found);
-        }
-      } catch (IOException _) {
-        // Another process may show the same namespace.
-      }
-    }
+    namespaces.forEach(process -> search(process, found));
     known = found;
     return Set.copyOf(found.values());
   }
 
-  private void search(Path process, Map<Bind, Long> found) throws IOException {
+  /** Returns whether the namespace of this process has the mount at all. */
+  private boolean search(Path process, Map<Bind, Long> found) throws IOException {
     String table = Files.readString(process.resolve("mountinfo"), StandardCharsets.ISO_8859_1);
     String ours = " " + MountTable.majorAndMinor(device) + " ";
     List<String> lines = table.lines().filter(line -> line.contains(ours)).toList();
@@ -81,6 +70,7 @@ final class BindRoots {
         found.put(bind, inode);
       }
     }
+    return !rows.isEmpty();
   }
 
   private static boolean isBelow(MountTable.Row row, MountTable.Row above) {
