@@ -22,6 +22,7 @@ import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.CallBacks;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.DeletedVolumes;
+import io.lockstep.metadata.server.sets.DirtyFiles;
 import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.MountReports;
@@ -135,11 +136,14 @@ final class Leadership {
     daemons = new Daemons(times.heardNs(), lasting.foreign());
     context = lasting.context().forLead(daemons::address);
     settler = new MasterSettler(context, namespace, lockd, rules.sizes(), times.heardNs());
+    DirtyFiles dirtyFiles = new DirtyFiles(context, namespace, lockd, settler);
     NameRemoval lost = new NameRemoval(context, namespace, lockd, lasting.delegations());
     restored =
-        new RestoredSets(context, namespace, lockd, lost, settler::holdBackDirty, times.gatherNs());
+        new RestoredSets(
+            context, namespace, lockd, lost, dirtyFiles::holdBackDirty, times.gatherNs());
     sets = new ReplicaSets(context, keeping, daemons, sessions, restored);
     settler.wire(sets);
+    dirtyFiles.wire(sets);
     setLists = new SetLists(context, daemons, sets);
     placement = new Placement(context, daemons, sets, rules.placement());
     volumes = new Volumes(context, daemons, placement);
@@ -150,13 +154,13 @@ final class Leadership {
     leaseRoom = new LeaseRoom(lockd, lasting.openTable());
     admission = new SessionAdmission(context, Pool.SESSIONS.capacity());
     upgrades = new Upgrades(context, lasting.log()::otherMasters, lasting.peers(), build);
-    lockdHost = new LockdHost(context, lasting, sets, settler, status);
+    lockdHost = new LockdHost(context, lasting, sets, settler, dirtyFiles, status);
     snapshots =
         new Snapshots(
             context,
             sets,
             lasting.delegations(),
-            new DirtySync(context, sets, settler),
+            new DirtySync(context, sets, settler, dirtyFiles),
             lockd,
             lasting.lockdTerm(),
             lockdHost::beginTerm);
@@ -168,7 +172,7 @@ final class Leadership {
     reaper = new Reaper(context, namespace, lasting.openTable(), sets, daemons, lockd);
     indexer = new InodeIndexer(context);
     backups = new AutomaticBackups(context, lasting.threads(), daemons, lasting.name().cluster());
-    orphans = new OrphanMarks(context, namespace, sets, settler, lockd);
+    orphans = new OrphanMarks(context, namespace, sets, dirtyFiles, lockd);
     scheduler = new SnapshotScheduler(context, snapshots);
     snapshotEviction = new SnapshotEviction(context, snapshots, sets, daemons);
     mirrors = new MirrorCoordinator(context, namespace, snapshots, snapshotEviction);

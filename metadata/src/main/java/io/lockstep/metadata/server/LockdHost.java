@@ -6,6 +6,7 @@ import io.lockstep.lockd.server.Lockd;
 import io.lockstep.lockd.server.Master;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.CourtesyStateExpiry;
+import io.lockstep.metadata.server.sets.DirtyFiles;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.metadata.server.snapshots.ObjectPreserver;
@@ -45,6 +46,7 @@ final class LockdHost implements Master {
   private final ProcessScopedParts lasting;
   private final ReplicaSets board;
   private final MasterSettler settler;
+  private final DirtyFiles dirtyFiles;
   private final ObjectPreserver preserver;
   private final Status status;
 
@@ -56,12 +58,14 @@ final class LockdHost implements Master {
       ProcessScopedParts lasting,
       ReplicaSets board,
       MasterSettler settler,
+      DirtyFiles dirtyFiles,
       Status status) {
     this.ports = ports;
     this.lockd = lasting.lockd();
     this.lasting = lasting;
     this.board = board;
     this.settler = settler;
+    this.dirtyFiles = dirtyFiles;
     this.preserver = new ObjectPreserver(ports, lasting.namespace(), board, settler);
     this.status = status;
   }
@@ -216,7 +220,8 @@ final class LockdHost implements Master {
 
   @Override
   public void settleOrphans(Set<Long> leased, Token seal, Consumer<Set<Long>> then) {
-    serve(then, null, done -> settler.sweep(leased, seal.term(), ports.nowNs() + SETTLE_NS, done));
+    serve(
+        then, null, done -> dirtyFiles.sweep(leased, seal.term(), ports.nowNs() + SETTLE_NS, done));
   }
 
   @Override

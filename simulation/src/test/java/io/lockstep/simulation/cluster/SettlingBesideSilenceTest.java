@@ -42,7 +42,7 @@ class SettlingBesideSilenceTest {
   @Test
   void sweepDoesNotWaitForAMemberThatIsKnownToBeSilent() {
     loseTheLeaderToo();
-    Patch bug = Patch.of(SETTLER, "silent == null", "true");
+    Patch bug = Patch.of("io.lockstep.metadata.server.sets.DirtyFiles", "silent == null", "true");
     assertThat(bug.assertCaughtBy(SettlingBesideSilenceTest::loseTheLeaderToo)).contains(WAIT);
   }
 

@@ -1,9 +1,7 @@
 package io.lockstep.metadata.server.sets;
 
-import io.lockstep.core.Agent;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Member;
-import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
 import io.lockstep.core.SizeRules;
 import io.lockstep.core.Token;
@@ -13,21 +11,14 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.context.RepeatedLines;
 import io.lockstep.wire.Replies;
-import io.lockstep.wire.message.Attributes;
-import io.lockstep.wire.message.ListMarks;
-import io.lockstep.wire.message.ListMarksReply;
-import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.ReplicaRow;
 import io.lockstep.wire.message.Reply;
-import io.lockstep.wire.message.Request;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -36,9 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Settles the files that lockd names, each under a token of its own (P1). After a restart of all
- * members, a change of lockd or the death of a mount, it finds the dirty files and passes them to
- * lockd, which then names them. So a file that takes long, or fails, holds up only itself.
+ * Settles the files that lockd names, each under a token of its own (P1). So a file that takes
+ * long, or fails, holds up only itself.
  *
  * <p>Confined to the master agent.
  */
@@ -46,13 +36,10 @@ public final class MasterSettler {
   private static final Logger LOG = LoggerFactory.getLogger(MasterSettler.class);
   private static final int AT_ONCE_MAX = 16;
   private static final int WAITING_MAX = 1 << 17;
-  private static final int MARKS_PER_PAGE = 512;
-  private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
+
+  static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
   private static final long RETRY_MAX_NS = TimeUnit.SECONDS.toNanos(5);
-
-  /** How long a new lockd waits for the members of a set to list their dirty objects. */
-  private static final long FIRST_SWEEP_NS = TimeUnit.SECONDS.toNanos(2);
 
   /** Between two tries to fetch a missing object. */
   private static final long FETCH_NS = TimeUnit.SECONDS.toNanos(30);
@@ -69,7 +56,6 @@ public final class MasterSettler {
   private ReplicaSets board;
   private int running;
   private final long beginNs;
-  private boolean swept;
 
   /**
    * @param patienceNs how long a new leader waits before it reports members as failed
@@ -85,7 +71,6 @@ public final class MasterSettler {
     this.patienceNs = patienceNs;
   }
 
-  /** Connects the replica sets, which call {@link #holdBackDirty} for closed sets. */
   public void wire(ReplicaSets sets) {
     board = sets;
   }
@@ -114,7 +99,7 @@ public final class MasterSettler {
   }
 
   /** Such a copy for a snapshot is never settled: nobody reads it, and it may be large. */
-  private boolean isHalfCopy(long inode) {
+  boolean isHalfCopy(long inode) {
     return Boolean.TRUE.equals(ports.read(state -> namespace.isHalfCopy(state, inode)));
   }
 
@@ -350,153 +335,6 @@ public final class MasterSettler {
     }
   }
 
-  /**
-   * Passes the files of a closed set that are dirty on one of {@code members} to lockd (P3).
-   *
-   * @param then gets true if the set may open
-   */
-  public void holdBackDirty(SetConfig config, List<Member> members, Consumer<Boolean> then) {
-    listDirty(
-        config,
-        members,
-        listed -> {
-          if (listed.failed() == null) {
-            holdBack(config.set(), listed.inodes(), then);
-          } else {
-            then.accept(false);
-          }
-        });
-  }
-
-  private void holdBack(long set, Set<Long> dirty, Consumer<Boolean> then) {
-    dirty.removeIf(this::isHalfCopy);
-    if (dirty.isEmpty()) {
-      then.accept(true);
-      return;
-    }
-    info("set " + set + ": " + dirty.size() + " dirty files are to be settled");
-    Consumer<ErrorCode> onAnswer =
-        code -> {
-          if (code == ErrorCode.IN_GRACE) {
-            ports.after(RETRY_NS, () -> holdBack(set, dirty, then));
-          } else {
-            then.accept(code.isOk() || code == ErrorCode.CONFLICT);
-          }
-        };
-    lockd.holdBack(set, dirty, false, code -> ports.enter(() -> onAnswer.accept(code)));
-  }
-
-  /**
-   * Fences the changes of earlier terms, and passes every dirty file that no lease covers to lockd
-   * (P5).
-   *
-   * @param then gets the sets that could not be examined in time
-   */
-  public void sweep(Set<Long> leased, long term, long deadlineNs, Consumer<Set<Long>> then) {
-    // lockd grants nothing before the end of its first sweep.
-    new Sweep(leased, term, then).start(swept ? deadlineNs - ports.nowNs() : FIRST_SWEEP_NS);
-    swept = true;
-  }
-
-  /** One sweep over all sets at once. Confined to the master agent. */
-  private final class Sweep {
-    private final Set<Long> leased;
-    private final long term;
-    private final Consumer<Set<Long>> then;
-    private final Set<Long> awaited = new TreeSet<>();
-    private final Set<Long> unswept = new TreeSet<>();
-    private final boolean first = !swept;
-
-    /** The files of dirty segments, by the set of their first piece. */
-    private final Map<Long, Set<Long>> files = new TreeMap<>();
-
-    private Agent.Timer timer;
-
-    Sweep(Set<Long> leased, long term, Consumer<Set<Long>> then) {
-      this.leased = leased;
-      this.term = term;
-      this.then = then;
-    }
-
-    void start(long timeoutNs) {
-      List<Long> sets = board.configs().stream().map(SetConfig::set).toList();
-      if (sets.isEmpty()) {
-        then.accept(unswept);
-        return;
-      }
-      awaited.addAll(sets);
-      timer = ports.after(timeoutNs, () -> sets.forEach(set -> end(set, false)));
-      sets.forEach(this::begin);
-    }
-
-    /** A dead mount's machine often has a member, too. Its timeout would add to the session's. */
-    private void begin(long set) {
-      SetConfig config = board.config(set);
-      Member silent = config == null ? null : board.spareSilentMember(config);
-      if (silent == null) {
-        list(set);
-      } else {
-        blame(config, silent, ErrorCode.TIMED_OUT, _ -> ports.enter(() -> list(set)));
-      }
-    }
-
-    private void list(long set) {
-      SetConfig config = board.config(set);
-      if (config != null && config.open()) {
-        listDirty(config, config.writers(), term, listed -> onListed(config, listed));
-      } else {
-
-        end(set, config == null);
-      }
-    }
-
-    private void onListed(SetConfig config, Listed listed) {
-      long set = config.set();
-      Member failed = listed.failed();
-      if (!awaited.contains(set)) {
-        return;
-      }
-      if (failed == null) {
-        listed.inodes().removeAll(leased);
-        if (first) {
-          listed.inodes().forEach(this::maybeNoteFile);
-        }
-        holdBack(set, listed.inodes(), held -> end(set, held));
-      } else if (config.readers().size() == 1 && failed.mode() == MemberMode.RW) {
-        RareBranch.SWEEP_LOST_LAST_MEMBER.reach();
-        // The last member in step failed, so this set cannot be read or written. It closes when
-        // that member starts again.
-        end(set, false);
-      } else {
-        blame(config, failed, listed.code(), _ -> ports.after(RETRY_NS, () -> list(set)));
-      }
-    }
-
-    /** No unclean lease makes such a file wait for its segments ({@link SettlingSegments}). */
-    private void maybeNoteFile(long object) {
-      long file = fileOf(object);
-      Attributes head =
-          file == object ? null : ports.read(state -> namespace.attributes(state, file));
-      if (head != null && !leased.contains(file)) {
-        files.computeIfAbsent(head.getSet(), _ -> new TreeSet<>()).add(file);
-      }
-    }
-
-    private void end(long set, boolean complete) {
-      if (!awaited.remove(set)) {
-        return;
-      }
-      if (!complete) {
-        unswept.add(set);
-      }
-      if (awaited.isEmpty()) {
-        timer.cancel();
-        files.forEach((ofFiles, inodes) -> holdBack(ofFiles, inodes, _ -> {}));
-        then.accept(unswept);
-      }
-    }
-  }
-
   /** Reports a member that failed (P1). It becomes ERR if the rules for reports allow it (P8). */
   public void blame(SetConfig config, Member failed, ErrorCode code, Consumer<Reply> then) {
     info("set " + config.set() + ": member " + failed.id() + " answered " + code);
@@ -509,93 +347,8 @@ public final class MasterSettler {
     }
   }
 
-  /**
-   * The dirty objects that members listed.
-   *
-   * @param inodes that are dirty on one of the members; incomplete if a member failed
-   * @param failed a member that did not answer, or null
-   */
-  public record Listed(Set<Long> inodes, Member failed, ErrorCode code) {}
-
-  public void listDirty(SetConfig config, List<Member> members, Consumer<Listed> then) {
-    listDirty(config, members, 0, then);
-  }
-
-  /**
-   * @param term the members first fence older ones; 0 = none
-   */
-  private void listDirty(SetConfig config, List<Member> members, long term, Consumer<Listed> then) {
-    Set<Long> dirty = new TreeSet<>();
-    int[] left = {members.size()};
-    Listed[] failure = {null};
-    for (Member member : members) {
-      listMarks(
-          config,
-          member,
-          term,
-          0,
-          state -> dirty.add(state.getInode()),
-          reply -> {
-            ErrorCode code = Replies.code(reply);
-            if (!code.isOk()) {
-              String cause =
-                  String.format(
-                      "member %d lists no marks: %s %s", member.id(), code, reply.getMessage());
-              info("set " + config.set() + ": " + cause);
-              ports.stalls().onFailed(config.set(), 0, cause, ports.nowNs());
-              failure[0] = new Listed(dirty, member, code);
-            }
-            left[0]--;
-            if (left[0] == 0) {
-              if (failure[0] == null) {
-                ports.stalls().onAdvanced(config.set(), 0);
-              }
-              then.accept(failure[0] == null ? new Listed(dirty, null, code) : failure[0]);
-            }
-          });
-    }
-  }
-
-  /** Passes on each unsettled object of a member, page by page, and then the last reply. */
-  void listMarks(
-      SetConfig config,
-      Member member,
-      long term,
-      long cursor,
-      Consumer<ObjectState> dirty,
-      Consumer<Reply> then) {
-    Request request =
-        Request.newBuilder()
-            .setListMarks(
-                ListMarks.newBuilder()
-                    .setSet(config.set())
-                    .setEpoch(config.epoch())
-                    .setTerm(term)
-                    .setCursor(cursor)
-                    .setEntriesMax(MARKS_PER_PAGE))
-            .build();
-    ports.ask(
-        member.daemon(),
-        request,
-        ports.times().memberCallNs(),
-        reply -> {
-          ListMarksReply marks = reply.getListMarks();
-          for (ObjectState state : marks.getObjectsList()) {
-            if (state.getDirty() || ObjectSettling.isHalfSettled(member, state)) {
-              dirty.accept(state);
-            }
-          }
-          if (marks.getEnd() || marks.getObjectsCount() == 0) {
-            then.accept(reply);
-          } else {
-            long last = marks.getObjects(marks.getObjectsCount() - 1).getInode();
-            listMarks(config, member, term, last, dirty, then);
-          }
-        });
-  }
-
   /** Logs a line. A line that repeats is logged once a minute. */
-  private void info(String line) {
+  void info(String line) {
     String next = lines.next(line, ports.nowNs());
     if (next != null) {
       LOG.info("{}", next);

@@ -37,7 +37,7 @@ public final class OrphanMarks {
   private final MasterContext context;
   private final Namespace namespace;
   private final ReplicaSets sets;
-  private final MasterSettler settler;
+  private final DirtyFiles dirtyFiles;
   private final Lockd lockd;
   private final Queue<Replica> unlisted = new ArrayDeque<>();
   private Set<Mark> lastRound = new HashSet<>();
@@ -47,12 +47,12 @@ public final class OrphanMarks {
       MasterContext context,
       Namespace namespace,
       ReplicaSets sets,
-      MasterSettler settler,
+      DirtyFiles dirtyFiles,
       Lockd lockd) {
     this.context = context;
     this.namespace = namespace;
     this.sets = sets;
-    this.settler = settler;
+    this.dirtyFiles = dirtyFiles;
     this.lockd = lockd;
   }
 
@@ -83,7 +83,7 @@ public final class OrphanMarks {
       scheduleRound();
       return;
     }
-    settler.listMarks(
+    dirtyFiles.listMarks(
         replica.set,
         replica.member,
         /* term= */ 0,

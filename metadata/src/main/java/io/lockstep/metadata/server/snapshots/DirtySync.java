@@ -5,6 +5,7 @@ import io.lockstep.core.Member;
 import io.lockstep.core.SetConfig;
 import io.lockstep.metadata.server.context.FanOut;
 import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.DirtyFiles;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.wire.Replies;
@@ -35,11 +36,14 @@ public final class DirtySync {
   private final MasterContext ports;
   private final ReplicaSets board;
   private final MasterSettler settler;
+  private final DirtyFiles dirtyFiles;
 
-  public DirtySync(MasterContext ports, ReplicaSets board, MasterSettler settler) {
+  public DirtySync(
+      MasterContext ports, ReplicaSets board, MasterSettler settler, DirtyFiles dirtyFiles) {
     this.ports = ports;
     this.board = board;
     this.settler = settler;
+    this.dirtyFiles = dirtyFiles;
   }
 
   /**
@@ -71,7 +75,7 @@ public final class DirtySync {
         // All members have restarted. What they had in memory only is lost.
         then.accept(Replies.failure(ErrorCode.SET_CLOSED, "set " + set + " is closed"));
       } else {
-        settler.listDirty(
+        dirtyFiles.listDirty(
             config,
             config.writers(),
             listed -> {
