@@ -344,7 +344,7 @@ class WaysBackTest {
             "chosen.addFirst(older.get(index));",
             "chosen.addAll(older.subList(0, index + 1));")
         .assertCaughtBy(() -> new WaysBackTest().onlyTheVolumesThatAreNeededEnd());
-    Patch.of(SETS + "Daemons", "commonBytes.keySet().removeAll(staying);", "")
+    Patch.of(SETS + "Daemon", "commonBytes.keySet().removeAll(staying);", "")
         .assertCaughtBy(
             () -> new WaysBackTest().sharedBlocksCountOnlyIfAllTheirVolumesAreDeleted());
   }

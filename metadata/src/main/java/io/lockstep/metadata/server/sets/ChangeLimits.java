@@ -15,8 +15,8 @@ import java.util.stream.LongStream;
  * @param supply the room that can come on the disk of a daemon
  */
 record ChangeLimits(Daemons daemons, Daemons.FreedRoom supply, long nowNs) {
-  Room of(SetConfig set, Daemons.Daemon asking) {
-    List<Daemons.Daemon> inStep =
+  Room of(SetConfig set, Daemon asking) {
+    List<Daemon> inStep =
         set.readers().stream()
             .map(Member::daemon)
             .map(daemons::get)
@@ -26,7 +26,7 @@ record ChangeLimits(Daemons daemons, Daemons.FreedRoom supply, long nowNs) {
   }
 
   /** A write fails if most members in step are full, or if too few others are left. */
-  private Room ofWrite(SetConfig set, List<Daemons.Daemon> inStep) {
+  private Room ofWrite(SetConfig set, List<Daemon> inStep) {
     int needed = Math.clamp(set.minReplicas(), Math.ceilDiv(inStep.size(), 2), inStep.size());
     List<Room> rooms = inStep.stream().map(each -> share(each, inStep)).toList();
     return new Room(
@@ -35,7 +35,7 @@ record ChangeLimits(Daemons daemons, Daemons.FreedRoom supply, long nowNs) {
   }
 
   /** Members on one filesystem each store the change. A silent one refuses nothing. */
-  private Room share(Daemons.Daemon member, List<Daemons.Daemon> all) {
+  private Room share(Daemon member, List<Daemon> all) {
     if (!daemons.isAlive(member.id(), nowNs)) {
       return Room.UNLIMITED;
     }
@@ -50,14 +50,14 @@ record ChangeLimits(Daemons daemons, Daemons.FreedRoom supply, long nowNs) {
     return rising[rising.length - count];
   }
 
-  private Room ofHeal(SetConfig set, List<Daemons.Daemon> inStep, Daemons.Daemon healing) {
+  private Room ofHeal(SetConfig set, List<Daemon> inStep, Daemon healing) {
     Room whole = inStep.stream().map(each -> each.ownRoom(set.set())).reduce(Room.NONE, Room::max);
     return reachable(healing).covers(whole.minus(healing.ownRoom(set.set())))
         ? Room.UNLIMITED
         : Room.NONE;
   }
 
-  private Room reachable(Daemons.Daemon daemon) {
+  private Room reachable(Daemon daemon) {
     return new Room(daemon.freeBytes(), daemon.freeInodes()).plus(supply.on(daemon));
   }
 }

@@ -129,7 +129,7 @@ public final class DeletedVolumes {
 
   /** Notes what the daemon's changes lack, and tells it for how much room they may wait. */
   public void onHeartbeat(DaemonHeartbeat said, DaemonHeartbeatReply.Builder reply) {
-    Daemons.Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
+    Daemon daemon = daemons.get(Convert.uuid(said.getDaemon()));
     Room lacking = lacking(said);
     disk(daemon).onHeartbeat(daemon.id(), lacking, ports.nowNs());
     Room supply = supply(daemon);
@@ -157,7 +157,7 @@ public final class DeletedVolumes {
         : Room.ofBytes(Math.max(1, said.getFreeBytes()));
   }
 
-  private Room supply(Daemons.Daemon daemon) {
+  private Room supply(Daemon daemon) {
     return disk(daemon).supply(yieldingRoom.on(daemon), ports.nowNs());
   }
 
@@ -203,7 +203,7 @@ public final class DeletedVolumes {
                 .filter(volume -> volume.getState() == VolumeRecord.State.DELETING)
                 .toList());
     onDeleting(endedSets);
-    disks.keySet().retainAll(known().map(Daemons.Daemon::filesystem).collect(Collectors.toSet()));
+    disks.keySet().retainAll(known().map(Daemon::filesystem).collect(Collectors.toSet()));
     // Without an inode, no file could be made while the room of an ended volume is on its way.
     known()
         .forEach(daemon ->
@@ -212,7 +212,7 @@ public final class DeletedVolumes {
 
   private void makeRoom(List<VolumeRecord> yielding) {
     long nowNs = ports.nowNs();
-    for (Daemons.Daemon daemon : known().filter(each -> isAlive(each.id())).toList()) {
+    for (Daemon daemon : known().filter(each -> isAlive(each.id())).toList()) {
       List<VolumeRecord> chosen =
           disk(daemon)
               .onLook(
@@ -250,11 +250,11 @@ public final class DeletedVolumes {
         .collect(Collectors.toSet());
   }
 
-  private Stream<Daemons.Daemon> known() {
+  private Stream<Daemon> known() {
     return daemons.addresses().keySet().stream().map(daemons::get);
   }
 
-  private DeletedVolumeEviction disk(Daemons.Daemon daemon) {
+  private DeletedVolumeEviction disk(Daemon daemon) {
     return disks.computeIfAbsent(daemon.filesystem(), _ -> new DeletedVolumeEviction());
   }
 

@@ -219,7 +219,7 @@ public final class Growth {
     if (config == null || !config.isWritable()) {
       return false;
     }
-    List<Daemons.Daemon> members = reporting(config.readers()).toList();
+    List<Daemon> members = reporting(config.readers()).toList();
     return !members.isEmpty()
         && members.stream()
             .allMatch(each ->
@@ -231,7 +231,7 @@ public final class Growth {
     return volume.getSetsList().stream().map(board::config).filter(Objects::nonNull);
   }
 
-  private Stream<Daemons.Daemon> reporting(List<Member> members) {
+  private Stream<Daemon> reporting(List<Member> members) {
     return members.stream()
         .map(member -> daemons.get(member.daemon()))
         .filter(daemon -> daemon != null && daemon.capacityBytes() > 0);
@@ -248,7 +248,7 @@ public final class Growth {
   private SetChoice.Filled filled(SetConfig config) {
     long bytes = heldBytes(config);
     long objects = 0;
-    for (Daemons.Daemon daemon : reporting(config.members()).toList()) {
+    for (Daemon daemon : reporting(config.members()).toList()) {
       ReplicaRow row = daemon.replica(config.set());
       if (row != null) {
 
@@ -276,7 +276,7 @@ public final class Growth {
   }
 
   private DiskPool.Disk disk(PlacementRules.Place place) {
-    Daemons.Daemon daemon = daemons.get(place.daemon());
+    Daemon daemon = daemons.get(place.daemon());
     String own = place.daemon().toString();
     // Never 0 without a limit: an empty file can still be made on a full disk.
     long inodes =

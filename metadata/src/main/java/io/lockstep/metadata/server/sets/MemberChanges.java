@@ -218,7 +218,7 @@ final class MemberChanges {
           ErrorCode code = Replies.code(reply);
           boolean done =
               code.isOk() || (request.hasDeleteReplica() && code == ErrorCode.NO_REPLICA);
-          Daemons.Daemon daemon = daemons.get(id);
+          Daemon daemon = daemons.get(id);
           if (!done && daemon != null) {
             if (joining.containsKey(set.config().set())) {
               daemon.onFailed(ports.nowNs());

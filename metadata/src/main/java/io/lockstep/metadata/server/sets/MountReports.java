@@ -68,7 +68,7 @@ public final class MountReports {
     SetConfig config = board.config(report.getSet());
     Member member = config == null ? null : config.member(report.getMember());
     long nowNs = ports.nowNs();
-    Daemons.Daemon daemon = member == null ? null : daemons.get(member.daemon());
+    Daemon daemon = member == null ? null : daemons.get(member.daemon());
     if (daemon != null && daemon.crowding().tryExcuse(code, nowNs)) {
       then.accept(board.current(report.getSet()));
       return;
@@ -108,7 +108,7 @@ public final class MountReports {
 
   /** The mount tries again until the time of its operation is over. */
   private void keep(ReportMember report, Member member, String machine, Consumer<Reply> then) {
-    Daemons.Daemon daemon = daemons.get(member.daemon());
+    Daemon daemon = daemons.get(member.daemon());
     String line =
         lines.next(
             String.format(

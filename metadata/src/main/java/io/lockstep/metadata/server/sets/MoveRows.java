@@ -147,12 +147,12 @@ final class MoveRows {
   }
 
   private String name(UUID id) {
-    Daemons.Daemon daemon = daemons.get(id);
+    Daemon daemon = daemons.get(id);
     return daemon == null ? id.toString() : daemon.name();
   }
 
   private ReplicaRow replica(SetConfig config, Member member) {
-    Daemons.Daemon daemon = daemons.get(member.daemon());
+    Daemon daemon = daemons.get(member.daemon());
     ReplicaRow row = daemon == null ? null : daemon.replica(config.set());
     return row == null ? ReplicaRow.getDefaultInstance() : row;
   }

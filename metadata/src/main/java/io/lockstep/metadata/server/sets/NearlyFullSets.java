@@ -54,13 +54,13 @@ final class NearlyFullSets {
     if (!hasReported(id)) {
       return false;
     }
-    Daemons.Daemon daemon = daemons.get(id);
+    Daemon daemon = daemons.get(id);
     long spareBytes = daemon.freeBytes() - bufferedBytes.getOrDefault(daemon.filesystem(), 0L);
     return spareBytes < Limits.NEARLY_FULL_BYTES || daemon.freeInodes() < Growth.ROOM_INODES_MIN;
   }
 
   private boolean hasReported(UUID id) {
-    Daemons.Daemon daemon = daemons.get(id);
+    Daemon daemon = daemons.get(id);
     return daemon != null && daemon.capacityBytes() > 0;
   }
 }

@@ -73,7 +73,7 @@ public record NewerReplicas(
   }
 
   private void warn(UUID id, ReplicaRow replica) {
-    Daemons.Daemon daemon = daemons.get(id);
+    Daemon daemon = daemons.get(id);
     String name = daemon == null ? id.toString() : daemon.name();
     String text =
         "disk %s may have bytes that set %d lacks since the restore; see lockstep storage quarantine"

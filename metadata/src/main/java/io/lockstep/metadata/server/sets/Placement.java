@@ -252,7 +252,7 @@ public final class Placement {
 
   /** As the disks would be without the deleted volumes. */
   private List<Disk> roomyDisks() {
-    return daemons.disksWith(Daemons.Daemon::yielding, ports.nowNs());
+    return daemons.disksWith(Daemon::yielding, ports.nowNs());
   }
 
   private RoomForecast forecast() {
@@ -351,7 +351,7 @@ public final class Placement {
 
   /** Forgets a daemon that has no replica. One that runs would only register again. */
   public void forget(ForgetDaemon order, Consumer<Reply> then) {
-    Daemons.Daemon daemon = daemons.get(Convert.uuid(order.getDaemon()));
+    Daemon daemon = daemons.get(Convert.uuid(order.getDaemon()));
     if (daemon != null && daemons.isAlive(daemon.id(), ports.nowNs())) {
       then.accept(stillRuns(daemon.name()));
     } else {

@@ -104,7 +104,7 @@ public final class ReplicaSets {
       byVolume.computeIfAbsent(record.getVolume(), _ -> new ArrayList<>()).add(config.set());
       index(config);
       for (Member member : config.members()) {
-        Daemons.Daemon daemon = daemons.get(member.daemon());
+        Daemon daemon = daemons.get(member.daemon());
         if (daemon != null && daemons.isAlive(member.daemon(), nowNs)) {
           run(
               config.set(),
@@ -456,7 +456,7 @@ public final class ReplicaSets {
   private void adopt(ReplicaSetController controller, SetEffect.Adopt adopt) {
     SetConfig config = adopt.config();
     Member member = adopt.member();
-    Daemons.Daemon daemon = daemons.get(member.daemon());
+    Daemon daemon = daemons.get(member.daemon());
     long incarnation = daemon == null ? 0 : daemon.incarnation();
     Request request =
         Request.newBuilder()

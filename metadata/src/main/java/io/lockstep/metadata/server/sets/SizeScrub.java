@@ -106,7 +106,7 @@ public final class SizeScrub {
   }
 
   private void maybeEnqueue(SetConfig config) {
-    Daemons.Daemon daemon = daemons.get(config.readers().getFirst().daemon());
+    Daemon daemon = daemons.get(config.readers().getFirst().daemon());
     ReplicaRow replica = daemon == null ? null : daemon.replica(config.set());
     if (replica != null
         && !due.containsKey(config.set())

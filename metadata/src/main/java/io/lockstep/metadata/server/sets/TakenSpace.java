@@ -44,7 +44,7 @@ public final class TakenSpace {
 
   /** A replica without objects needs no measuring. */
   private long bytes(Member member, long set) {
-    Daemons.Daemon daemon = daemons.get(member.daemon());
+    Daemon daemon = daemons.get(member.daemon());
     ReplicaRow row = daemon == null ? null : daemon.replica(set);
     return row != null && (row.hasAllocatedBytes() || row.getObjects() == 0)
         ? row.getAllocatedBytes()

@@ -284,7 +284,7 @@ public final class Volumes {
   }
 
   private String name(UUID id) {
-    Daemons.Daemon daemon = daemons.get(id);
+    Daemon daemon = daemons.get(id);
     return daemon == null || daemon.name().isEmpty() ? id.toString() : daemon.name();
   }
 

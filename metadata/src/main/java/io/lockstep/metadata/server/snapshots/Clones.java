@@ -10,6 +10,7 @@ import io.lockstep.metadata.catalogue.PlacementOperations;
 import io.lockstep.metadata.namespace.Cloning;
 import io.lockstep.metadata.server.context.FanOut;
 import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.Daemon;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.metadata.server.sets.ReplicaSets;
@@ -216,7 +217,7 @@ public final class Clones {
     }
 
     private Member inStep(Member member) {
-      Daemons.Daemon daemon = daemons.get(member.daemon());
+      Daemon daemon = daemons.get(member.daemon());
       return daemon == null ? member : member.with(MemberMode.RW, daemon.incarnation());
     }
 

@@ -2,6 +2,7 @@ package io.lockstep.metadata.server.snapshots;
 
 import io.lockstep.metadata.catalogue.Schedules;
 import io.lockstep.metadata.server.context.MasterContext;
+import io.lockstep.metadata.server.sets.Daemon;
 import io.lockstep.metadata.server.sets.Daemons;
 import io.lockstep.metadata.server.sets.ReplicaSets;
 import io.lockstep.wire.message.SnapshotRecord;
@@ -72,7 +73,7 @@ public final class SnapshotEviction {
     Map<UUID, DiskPressure.Fill> fills = new HashMap<>();
     for (UUID id : daemons.addresses().keySet()) {
       if (daemons.isAlive(id, context.nowNs())) {
-        Daemons.Daemon daemon = daemons.get(id);
+        Daemon daemon = daemons.get(id);
         // Deleted volumes give up their room when a write needs it (P48).
         long yielding = daemon.yielding().bytes();
         fills.put(

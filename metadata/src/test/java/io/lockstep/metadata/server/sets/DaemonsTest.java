@@ -58,7 +58,7 @@ class DaemonsTest {
         .choose(replicas);
   }
 
-  private Daemons.Daemon onDisk(int number, String disk) {
+  private Daemon onDisk(int number, String disk) {
     UUID id = new UUID(7, number);
     daemons.onRegistered(DaemonRecord.newBuilder().setDaemon(Convert.message(id)).build());
     DiskInodes.Builder inodes = DiskInodes.newBuilder().setTotal(1000).setFree(600).setDisk(disk);
@@ -69,7 +69,7 @@ class DaemonsTest {
 
   @Test
   void membersOnOneDiskShareItsInodes() {
-    List<Daemons.Daemon> all =
+    List<Daemon> all =
         List.of(onDisk(1, "a"), onDisk(2, "a"), onDisk(3, "b"), onDisk(4, ""), onDisk(5, ""));
     assertThat(all)
         .map(each -> each.freeInodesAmong(all))
