@@ -320,7 +320,6 @@ final class Leadership {
         needsTerm |= operation.hasFallBack();
         onSetChanged(reply.getSetConfigs().getSets(0));
       }
-      case RAISE_LEVEL -> setLists.onLevelRaised();
       case PUBLISH_SET -> onSetAdded(catalogue.set(operation.getPublishSet().getSet()));
       case ADOPT_SET -> onSetAdded(catalogue.set(operation.getAdoptSet().getSet()));
       case PUBLISH_VOLUME -> addSets(catalogue, volume.getVolume());

@@ -41,14 +41,6 @@ public final class SetLists {
     this.sets = sets;
   }
 
-  /**
-   * Covers the files that got their segments at a lower feature level. Absent members learn the
-   * list when they return.
-   */
-  public void onLevelRaised() {
-    sets.configs().forEach(config -> tell(config.set(), _ -> {}));
-  }
-
   /** Answers OK when this file may get a segment in any set that its volume has now. */
   public void beforeSegment(long inode, Consumer<Reply> then) {
     Attributes file = ports.read(state -> new Namespace().attributes(state, inode));
