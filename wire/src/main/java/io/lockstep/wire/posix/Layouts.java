@@ -41,13 +41,6 @@ public final class Layouts {
         && (!layout.hasTail() || layout.getTail() == lastPiece(layout, layout.getFloor()));
   }
 
-  /** Whether processes that know only feature level 3 would misread this layout (P19). */
-  public static boolean needsFourthLevel(FileLayout layout) {
-    return layout.getFloor() > Limits.FILE_BYTES_MAX
-        || layout.getHeadBytes() == Limits.FILE_BYTES_MAX
-        || layout.getCutsCount() > 0;
-  }
-
   /** Only the parts that never change. */
   public static FileLayout geometry(FileLayout layout) {
     return FileLayout.newBuilder()
