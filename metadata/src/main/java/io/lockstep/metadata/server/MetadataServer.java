@@ -39,29 +39,22 @@ import io.lockstep.metadata.server.sessions.LoggedSessions;
 import io.lockstep.metadata.server.sessions.OpenTable;
 import io.lockstep.metadata.server.sessions.Sessions;
 import io.lockstep.metadata.server.sets.ForeignDaemons;
-import io.lockstep.metadata.server.sets.Growth;
 import io.lockstep.metadata.server.space.ChangedVolumes;
 import io.lockstep.metadata.sets.ControllerRules;
 import io.lockstep.metadata.store.MasterDirectory;
 import io.lockstep.wire.Payload;
 import io.lockstep.wire.PeerDirectory;
-import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.RequestRouter;
 import io.lockstep.wire.Responder;
-import io.lockstep.wire.identity.Grant;
 import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.message.AuthorityRecord;
-import io.lockstep.wire.message.GrantMessage;
 import io.lockstep.wire.message.LogEntry;
 import io.lockstep.wire.message.LogOperation;
-import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.Request.BodyCase;
-import io.lockstep.wire.message.SessionReply;
-import io.lockstep.wire.message.SetConfigMessage;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -99,7 +92,6 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
 
   private static final long WATCH_NS = TimeUnit.MILLISECONDS.toNanos(500);
   private static final long STALL_NS = TimeUnit.SECONDS.toNanos(2);
-  private static final int SESSION_SETS_MAX = 256;
 
   private final Build build;
   private final Clock clock;
@@ -117,6 +109,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   private final boolean withholdsNames;
   private final Certificates certificates;
   private final ProcessScopedParts lasting;
+  private final SessionOpening opening;
   private final AtomicBoolean started = new AtomicBoolean();
   private final OpenTable openTable;
   private final ObjectVolumes objectVolumes;
@@ -268,6 +261,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
             this::isLeading,
             () -> keepsHistory,
             this::stopAsOld);
+    this.opening = new SessionOpening(lasting);
   }
 
   private boolean hasRoomToDelegate(long set) {
@@ -448,7 +442,7 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
     if (control == null) {
       refuseSession(request, responder);
     } else if (request.hasOpenSession()) {
-      admit(request.getOpenSession(), responder);
+      opening.admit(request.getOpenSession(), lead, responder);
     } else if (room.refuses(request)) {
       responder.reply(RoomGate.REFUSAL);
     } else if (request.hasAddSegment()) {
@@ -532,76 +526,6 @@ public final class MetadataServer implements RequestHandler, AutoCloseable {
   public void onForeignDaemon(UUID daemon, long cluster) {
     // If the inbox is full, this refusal is not counted.
     agent.execute(() -> lasting.foreign().onRefused(daemon, cluster, clock.nowNs()));
-  }
-
-  private void admit(OpenSession asked, Responder responder) {
-    PeerIdentity peer = responder.peer();
-    Reply checked = lead.revoked.checkSession(peer.holder());
-    if (!Replies.isOk(checked)) {
-      responder.reply(checked);
-      return;
-    }
-    OpenSession open =
-        asked.toBuilder()
-            .setClient(peer.holder().name())
-            .clearGrants()
-            .addAllGrants(mounting(peer))
-            .build();
-    Growth growth = lead.growth;
-    lead.admission.admit(
-        open, responder::reply, logged -> openSession(open, growth, responder, logged));
-  }
-
-  private void openSession(OpenSession open, Growth growth, Responder responder, Runnable logged) {
-    PeerIdentity peer = responder.peer();
-    if (!peer.holder().name().isEmpty()) {
-      // It may have joined after the backup from which this state was restored.
-      commit.submit(Certificates.note(peer.holder(), clock.wallTimeNs()), _ -> {});
-    }
-    commit.submit(
-        LogOperation.newBuilder().setOpenSession(open),
-        reply -> {
-          logged.run();
-          if (!Replies.isOk(reply)) {
-            responder.reply(reply);
-          } else if (sessions.isEnding(reply.getSession().getSession())) {
-            // A repeated open has found the session of its first try, too late to renew it (P5).
-            responder.fail(ErrorCode.BUSY, "the session of an earlier try is about to end");
-          } else {
-            SessionReply.Builder session =
-                reply.getSession().toBuilder().setCluster(cluster()).setLevel(raft.level());
-            session.setGrowth(growth.firstTerms(session.getVolume()));
-            session.clearSets().addAllSets(newest(reply.getSession().getSetsList()));
-            afterReplacing(
-                reply.getSession(),
-                () -> responder.reply(reply.toBuilder().setSession(session).build()));
-          }
-        });
-  }
-
-  /** If the session replaces another one, tells lockd before {@code then} runs. */
-  private void afterReplacing(SessionReply opened, Runnable then) {
-    if (opened.getReplaced() == 0) {
-      then.run();
-      return;
-    }
-    enter(() -> {
-      lasting.lockd().onSessionReplaced(opened.getReplaced(), opened.getSession());
-      then.run();
-    });
-  }
-
-  /** All sets of a volume may not fit in a message. A mount asks for those that it lacks. */
-  private static List<SetConfigMessage> newest(List<SetConfigMessage> sets) {
-    return sets.subList(Math.max(0, sets.size() - SESSION_SETS_MAX), sets.size());
-  }
-
-  /** What the certificate of the sender allows it to mount; nothing if it has none. */
-  private static List<GrantMessage> mounting(PeerIdentity peer) {
-    return peer.holder().grants().stream()
-        .filter(grant -> grant.role() == peer.role() && !peer.holder().name().isEmpty())
-        .map(Grant::message)
-        .toList();
   }
 
   /** Runs a task on the master agent, even if its inbox is full. */

@@ -82,8 +82,8 @@ class SessionSurvivalTest {
     repeatAnOpenAsItsSessionExpires();
     Patch bug =
         Patch.of(
-            "io.lockstep.metadata.server.MetadataServer",
-            "sessions.isEnding(reply.getSession().getSession())",
+            "io.lockstep.metadata.server.SessionOpening",
+            "lasting.sessions().isEnding(reply.getSession().getSession())",
             "false");
     assertThat(bug.assertCaughtBy(SessionSurvivalTest::repeatAnOpenAsItsSessionExpires))
         .contains("the session is open");
