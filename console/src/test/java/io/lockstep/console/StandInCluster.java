@@ -1,5 +1,6 @@
 package io.lockstep.console;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.MemberMode;
 import io.lockstep.tools.cluster.LongReplies;
 import io.lockstep.tools.config.SecretFile;
@@ -39,7 +40,8 @@ final class StandInCluster {
   private static final int HEALING = 7;
 
   private final AtomicLong requests = new AtomicLong();
-  private final ClusterStatusReply.Builder status = ClusterStatusReply.newBuilder();
+  private final ClusterStatusReply.Builder status =
+      ClusterStatusReply.newBuilder().setLevel(FeatureLevel.HIGHEST);
   private final ListMastersReply.Builder masters = ListMastersReply.newBuilder();
   private final Credentials secret;
 

@@ -6,6 +6,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.metadata.catalogue.BackupOperations;
 import io.lockstep.metadata.namespace.Accounts;
 import io.lockstep.wire.OwnCalls;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.RequestHandler;
 import io.lockstep.wire.RequestTallies;
 import io.lockstep.wire.message.AccountRow;
@@ -87,9 +88,9 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
   private Sample take(ListMastersReply masters, Reply status) {
     Sample sample = new Sample(health(masters, status));
     sample.putOperations(Labels.EMPTY, requests.totals());
-    sample.put(Metric.MASTER_LEADS, Labels.EMPTY, status.hasClusterStatus());
+    sample.put(Metric.MASTER_LEADS, Labels.EMPTY, Replies.isOk(status));
     sample.put(Metric.MASTER_APPLIED_INDEX, Labels.EMPTY, masters.getApplied());
-    if (status.hasClusterStatus()) {
+    if (Replies.isOk(status)) {
       putCluster(sample, status.getClusterStatus());
     }
     return sample;
@@ -164,7 +165,10 @@ public record MasterSampler(RequestHandler master, RequestTallies requests, Agen
 
   static Health health(ListMastersReply masters, Reply status) {
     if (status.hasClusterStatus()) {
-      return Health.ok("leads, at log entry " + masters.getApplied());
+      // A leader that awaits its migration refuses, and tells only its level.
+      return Replies.isOk(status)
+          ? Health.ok("leads, at log entry " + masters.getApplied())
+          : Health.waiting(status.getMessage());
     }
     if (masters.hasInstall()) {
       InstallRow install = masters.getInstall();

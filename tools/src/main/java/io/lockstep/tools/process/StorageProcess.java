@@ -84,8 +84,8 @@ public final class StorageProcess {
     Listener.Place place = new Listener.Place(settings.host(), settings.address(), settings.port());
     place.check(secret);
     ProcessLog.toFile(settings.logFile());
-    StorageMigration.await(settings, secret);
     MetricsPort metrics = MetricsPort.open(settings.metrics(), lifetime);
+    StorageMigration.await(settings, secret);
     LatePeers peers = new LatePeers();
     StorageAgents agents = StorageAgents.threads(SystemClock.INSTANCE, Fatal.INSTANCE);
     Consumer<String> stop = line -> onFatal(check.onFailure(line).getText(), settings, lifetime);
