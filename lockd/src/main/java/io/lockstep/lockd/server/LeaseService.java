@@ -96,6 +96,10 @@ final class LeaseService {
     outbox.run(table.onSessionEnded(session, clean, nowNs()));
   }
 
+  Lockd.Summary summary() {
+    return new Lockd.Summary(table.phase() == TermPhase.GRACE, table.leases());
+  }
+
   boolean isFull() {
     return table.isFull();
   }

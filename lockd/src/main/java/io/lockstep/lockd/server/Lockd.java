@@ -31,6 +31,16 @@ public interface Lockd {
     return LeaseLimits.of(Times.DEFAULT).leasesMax();
   }
 
+  /** Whether it still waits for the mounts to report their leases (P5), and how many it knows. */
+  record Summary(boolean inGrace, int leases) {
+    static final Summary EMPTY = new Summary(false, 0);
+  }
+
+  /** May be a moment old. Any thread may ask. */
+  default Summary summary() {
+    return Summary.EMPTY;
+  }
+
   /** Whether mounts wait for leases, or cache fewer directories, for lack of heap. */
   default boolean isShortOfHeap() {
     return false;

@@ -74,6 +74,9 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
   /** What clients are told between two terms: BUSY if a term is about to begin here. */
   private ErrorCode absence = ErrorCode.NOT_LEADER;
 
+  /** As of the last tick. Any thread reads it. */
+  private volatile Summary summary = Summary.EMPTY;
+
   private Agent.Timer nextTick = () -> {};
 
   /**
@@ -110,6 +113,11 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
   @Override
   public int leasesMax() {
     return limits.leasesMax();
+  }
+
+  @Override
+  public Summary summary() {
+    return summary;
   }
 
   @Override
@@ -172,6 +180,7 @@ public final class LockdServer implements Lockd, RequestHandler, AutoCloseable {
             TICK_NS,
             () -> {
               leases.onTick();
+              summary = leases.summary();
               fileLocks.onTick(nowNs());
               admin.onTick();
               directories.onTick();

@@ -1,6 +1,7 @@
 package io.lockstep.metadata.server;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.lockd.server.Lockd;
 import io.lockstep.metadata.catalogue.EventOperations;
 import io.lockstep.metadata.server.context.MasterContext;
 import io.lockstep.metadata.server.sessions.OpenTable;
@@ -10,6 +11,7 @@ import io.lockstep.wire.PeerIdentity;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.Responder;
 import io.lockstep.wire.message.CloneSnapshot;
+import io.lockstep.wire.message.ClusterStatusReply;
 import io.lockstep.wire.message.ConfigureVolume;
 import io.lockstep.wire.message.LogOperation;
 import io.lockstep.wire.message.RenewSession;
@@ -144,6 +146,7 @@ final class Control {
   }
 
   private Reply status() {
+    Lockd.Summary lockd = lead.lasting.lockd().summary();
     Reply status =
         lead.status.cluster(
             name.cluster(),
@@ -151,7 +154,11 @@ final class Control {
             name.address().get(),
             lead.sizes.rows(),
             lead.restored,
-            lead.leaseRoom.isShort());
+            ClusterStatusReply.newBuilder()
+                .setShortOfHeap(lead.leaseRoom.isShort())
+                .setInGrace(lockd.inGrace())
+                .setLeases(lockd.leases())
+                .build());
     return lead.accounts.addWarnings(lead.backups.addTo(status));
   }
 

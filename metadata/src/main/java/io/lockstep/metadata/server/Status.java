@@ -77,18 +77,17 @@ final class Status {
       String leader,
       List<WrongSizeRow> wrongSizes,
       RestoredSets restored,
-      boolean shortOfHeap) {
+      ClusterStatusReply ofLockd) {
     long nowNs = ports.nowNs();
     Reply reply =
         ports.read(state -> {
           Catalogue catalogue = new Catalogue(state);
           ClusterStatusReply.Builder status =
-              ClusterStatusReply.newBuilder()
+              ofLockd.toBuilder()
                   .setCluster(cluster)
                   .setVersion(version)
                   .setLevel(ports.level())
                   .setLeader(leader)
-                  .setShortOfHeap(shortOfHeap)
                   .setAppliedIndex(ports.appliedIndex())
                   .setLockdTerm(catalogue.lockdTerm())
                   .setHealBytesPerSecond(catalogue.healBytesPerSecond())
