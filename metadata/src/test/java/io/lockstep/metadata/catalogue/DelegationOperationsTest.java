@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.kv.KvStore;
@@ -266,6 +267,45 @@ class DelegationOperationsTest {
     long snapshot = apply(cut).getSnapshot().getId();
     assertThat(snapshot).isPositive();
     assertThat(delegate(holder, root, 2).getDelegate().getFirstInode()).isGreaterThan(snapshot);
+  }
+
+  /** A master may still have to execute such entries before its migration (P27). */
+  @Test
+  void lateChmodInALogOfTheFourthLevelMovesTheCtime() {
+    apply(LogOperation.newBuilder().setRaiseLevel(Levels.forced(FeatureLevel.FOURTH)));
+    long inode = reserved.getFirstInode();
+    ApplyChanges.Change.Builder create = made("f", 0).setWallTimeNs(2_000);
+    create.getCreateInodeBuilder().setType(FileType.REGULAR);
+    try (KvStore.Snapshot now = store.snapshot()) {
+      create.setSet(new Catalogue(now).volume(volume).getSets(0));
+    }
+    assertThat(send(holder, create)).isEqualTo(ErrorCode.OK);
+    try (KvStore.Batch batch = store.begin()) {
+      Catalogue.put(batch, new Catalogue(batch).session(holder).toBuilder().setLate(true).build());
+      batch.commit();
+    }
+    ApplyChanges.Change.Builder chmod = ApplyChanges.Change.newBuilder().setWallTimeNs(1_000);
+    chmod.getSetAttributesBuilder().setInode(inode).setMode(0600);
+
+    assertThat(send(holder, chmod)).isEqualTo(ErrorCode.OK);
+
+    try (KvStore.Snapshot now = store.snapshot()) {
+      assertThat(Convert.nanos(new Namespace().attributes(now, inode).getCtime()))
+          .as("the ctime")
+          .isGreaterThan(2_000);
+    }
+  }
+
+  @Test
+  void hidingThatChmodIsCaught() {
+    String caught =
+        Patch.of(DelegationOperations.class, "ofReclaimer ||", "")
+            .assertCaughtBy(() -> {
+              DelegationOperationsTest test = new DelegationOperationsTest();
+              test.delegateTheRoot();
+              test.lateChmodInALogOfTheFourthLevelMovesTheCtime();
+            });
+    assertThat(caught).contains("the ctime");
   }
 
   @Test

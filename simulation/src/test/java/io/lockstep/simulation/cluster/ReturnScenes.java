@@ -384,11 +384,7 @@ final class ReturnScenes extends ReturnStage {
 
   /** An open has found the name before the outage, and asks for the file after the return. */
   void removalCameInsideAnOpen() {
-    long inode = newClosedFile();
-    // This descriptor keeps the inode when it has lost its name.
-    run(other, () -> other.vfs().files().open(ROOT, inode, OpenMode.READ));
-    pass(6);
-    queueRemoval();
+    long inode = queueRemovalOfAFileThatIsRead();
     ignored = Request::hasOpenInode;
     var opening = begin(other, () -> other.vfs().files().open(ROOT, inode, OpenMode.READ_WRITE));
     pass(1);
@@ -397,6 +393,45 @@ final class ReturnScenes extends ReturnStage {
     assertThat(opening).isNotDone();
     ignored = request -> false;
     assertThat(succeeds(opening)).as("an open of the removed file").isFalse();
+  }
+
+  /** The mount has the file open already, and must still ask the master before it writes. */
+  void removalCameBeforeASecondOpen() {
+    long inode = queueRemovalOfAFileThatIsRead();
+    mend();
+    assertThat(exists(other, "a")).isFalse();
+    var opening = begin(other, () -> other.vfs().files().open(ROOT, inode, OpenMode.READ_WRITE));
+    assertThat(succeeds(opening)).as("an open of the removed file").isFalse();
+  }
+
+  /** The open reaches the master while the removal is on its way into the log. */
+  void removalOvertookTheNoteOfAnOpen() {
+    long inode = queueRemovalOfAFileThatIsRead();
+    Delays.Delay removal =
+        delays.delay((_, request) ->
+            request.getApplyChanges().getChangesList().stream()
+                .anyMatch(change -> change.getRemoveEntry().getName().equals(name("a"))));
+    mend();
+    Delays.Delay open = delays.delay((_, request) -> request.hasOpenInode());
+    var opening = begin(other, () -> other.vfs().files().open(ROOT, inode, OpenMode.READ_WRITE));
+    pass(1);
+    delays.drop(removal);
+    delays.drop(open);
+    cluster.people().after(0, "the removal", () -> removal.late().forEach(Runnable::run));
+    long soonNs = TimeUnit.MICROSECONDS.toNanos(150);
+    cluster.people().after(soonNs, "the open", () -> open.late().forEach(Runnable::run));
+    pass(1);
+    assertThat(exists(other, "a")).isFalse();
+    assertThat(succeeds(opening)).as("an open of the removed file").isFalse();
+  }
+
+  /** The other mount's descriptor keeps the inode when it has lost its name. */
+  private long queueRemovalOfAFileThatIsRead() {
+    long inode = newClosedFile();
+    run(other, () -> other.vfs().files().open(ROOT, inode, OpenMode.READ));
+    pass(6);
+    queueRemoval();
+    return inode;
   }
 
   private long newClosedFile() {

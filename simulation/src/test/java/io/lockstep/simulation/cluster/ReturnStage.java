@@ -37,6 +37,7 @@ abstract class ReturnStage implements AutoCloseable {
   final MountNode away;
   final MountNode other;
   final long root;
+  final Delays delays = new Delays();
 
   /** The requests that the master executes without an answer. */
   Predicate<Request> unanswered = request -> false;
@@ -60,7 +61,8 @@ abstract class ReturnStage implements AutoCloseable {
             1,
             replicas,
             2,
-            variants.withPeers((name, peers) -> address -> lossy(peers.peer(address))));
+            variants.withPeers(
+                (_, peers) -> delays.delaying(address -> lossy(peers.peer(address)))));
     cluster.start();
     away = cluster.mounts().get(0);
     other = cluster.mounts().get(1);

@@ -1,9 +1,14 @@
 package io.lockstep.simulation.cluster;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
+import io.lockstep.wire.message.ClusterStatus;
+import io.lockstep.wire.message.Request;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.FieldSource;
@@ -37,7 +42,8 @@ class ReturnTest {
     WRITTEN(ReturnScenes::removedFileWasWritten),
     OPENED(ReturnScenes::removedFileWasOpenedToWrite),
     OPENING(ReturnScenes::removalCameInsideAnOpen),
-
+    SECOND_OPEN(ReturnScenes::removalCameBeforeASecondOpen),
+    OVERTAKEN_OPEN(ReturnScenes::removalOvertookTheNoteOfAnOpen),
     NEIGHBOUR(ReturnScenes::neighbourOfARemovedFileWasWritten),
     SNAPSHOT(ReturnScenes::snapshotCameBetween);
 
@@ -163,6 +169,13 @@ class ReturnTest {
               "metadata.catalogue.DelegationOperations",
               "ofReclaimer = new",
               "ofReclaimer = false && new"),
+          Scene.OVERTAKEN_OPEN.catches(
+              "overlooks an open",
+              "metadata.server.names.Queries",
+              "-> afterNotes(work, this::open)",
+              "-> open(work)"),
+          Scene.SECOND_OPEN.catches(
+              "hides an open", "fs.vfs.Opener", "contents.isWriter(inode)", "true"),
           Scene.OPENING.catches(
               "opens a removed file",
               "metadata.namespace.Orphans",
@@ -178,6 +191,24 @@ class ReturnTest {
   @EnumSource
   void onlyWhatOthersTookIsLost(Scene scene) {
     scene.run();
+  }
+
+  @Test
+  void statusShowsTheLeasesAndTheGracePeriod() {
+    try (ReturnStage it = new ReturnStage() {}) {
+      Request.Builder status =
+          Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance());
+      long handle = it.open(it.away, "a");
+      it.run(it.away, () -> Applications.write(it.away, handle, "leased"));
+      it.pass(1);
+      assertThat(it.order(status).getClusterStatus().getLeases()).isOne();
+      it.cut();
+      it.restartMaster(1);
+      it.pass(2);
+      assertThat(it.order(status).getClusterStatus().getInGrace()).isTrue();
+      it.mend();
+      assertThat(it.order(status).getClusterStatus().getInGrace()).isFalse();
+    }
   }
 
   @ParameterizedTest
