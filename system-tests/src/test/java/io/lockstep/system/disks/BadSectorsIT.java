@@ -48,7 +48,9 @@ class BadSectorsIT extends ClusterCase {
   private final SoftAssertions softly = new SoftAssertions();
   private Path point;
 
+  /** In the gate, BadBlocksTest has these cases, and DamageRunIT has real drives. */
   @Test
+  @Tag("soak")
   void whateverMeetsASectorMendsIt() throws Exception {
     cluster = TestCluster.empty("sectors");
     for (Filesystem filesystem : Filesystem.values()) {

@@ -20,8 +20,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A real daemon comes back from damage though nothing restarts its process (P36). */
-@Tag("long")
+/**
+ * A real daemon comes back from damage though nothing restarts its process (P36). In the gate,
+ * DamagedDatabaseTest holds this rule, and DamageRunIT damages real daemons.
+ */
+@Tag("soak")
 @Timeout(Await.TEST_SECONDS)
 @Needs(FUSE)
 class DamagedDaemonIT {

@@ -20,8 +20,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A file comes back by itself from an error that all its real daemons meet in one write (I14). */
-@Tag("long")
+/**
+ * A file comes back by itself from an error that all its real daemons meet in one write (I14). In
+ * the gate, PassingErrorTest shows this.
+ */
+@Tag("soak")
 @Timeout(Await.TEST_SECONDS)
 @Needs(FUSE)
 class PassingErrorIT {

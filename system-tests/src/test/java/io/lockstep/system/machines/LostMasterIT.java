@@ -23,8 +23,9 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * The system disk of the only master dies, and nobody has made a backup. The operator types only
- * what the commands print.
+ * what the commands print. The gate has AutomaticBackupsTest and RestoreTest.
  */
+@Tag("soak")
 @Needs({ROOT, FUSE})
 @Timeout(Await.TEST_SECONDS)
 class LostMasterIT {
@@ -50,7 +51,6 @@ class LostMasterIT {
       """;
 
   @Test
-  @Tag("long")
   void syncedFilesComeBackOnAnotherServer() throws Exception {
     try (Machines machines = new Machines("lost-master", 3)) {
       Operator ash = machines.operator(1);
@@ -101,7 +101,6 @@ class LostMasterIT {
   }
 
   @Test
-  @Tag("soak")
   void clusterComesBackWithoutItsKey() throws Exception {
     try (Machines machines = new Machines("lost-key", 4)) {
       Operator ash = machines.operator(1);

@@ -32,8 +32,11 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Three servers pass the streams of a client along, with TLS, on limited links (P44). */
-@Tag("long")
+/**
+ * Three servers pass the streams of a client along, with TLS, on limited links (P44). In the gate,
+ * RelayTest holds this rule.
+ */
+@Tag("soak")
 @Timeout(Await.TEST_SECONDS)
 @Needs({ROOT, FUSE})
 class RelayIT {
@@ -99,7 +102,7 @@ class RelayIT {
     return sent;
   }
 
-  /** The gate tries one member. The soak tries all, and so each place in the chain. */
+  /** One by default. The soak tries all, and so each place in the chain. */
   static IntStream members() {
     return IntStream.rangeClosed(1, Integer.getInteger("relay.members", 1));
   }

@@ -16,20 +16,37 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 @Needs({ROOT, FUSE})
 class ScriptedSetupIT {
+  private static final String INIT =
+      "lockstep cluster init --if-missing --machine oak --listen 10.77.0.1";
+
   @Test
-  void scriptCanBeRepeatedAndNamesWhatDiffers() throws Exception {
+  void scriptOfTheFirstServerCanBeRepeatedAndNamesWhatDiffers() throws Exception {
+    try (Machines machines = new Machines("scripted-first", 1)) {
+      Operator oak = machines.operator(1);
+      changesOnce(oak, INIT);
+      differs(oak, INIT + " --zone east --port 15000", "--zone is none, not east", "not 15000");
+      oak.types("lockstep cluster stop");
+      changesOnce(oak, INIT);
+
+      String create = "lockstep volume create photos --if-missing --mode 1777 --replicas ";
+      changesOnce(oak, create + "1");
+      differs(oak, create + "3 --owner 7:8", "--replicas is 1, not 3", "--owner is 0:0, not 7:8");
+      assertThat(
+              oak.types("script -qec 'lockstep volume create music --replicas 1' /dev/null").out())
+          .contains("snapshot schedule music --every");
+    }
+  }
+
+  @Test
+  @Tag("soak")
+  void scriptsOfFurtherMachinesCanBeRepeatedAndNameWhatDiffers() throws Exception {
     try (Machines machines = new Machines("scripted", 3)) {
       Operator oak = machines.operator(1);
       Operator elm = machines.operator(2);
       Operator laptop = machines.operator(3);
       String tokens = machines.home(1, "tokens") + "/";
 
-      String init = "lockstep cluster init --if-missing --machine oak --listen 10.77.0.1";
-      changesOnce(oak, init);
-      differs(oak, init + " --zone east --port 15000", "--zone is none, not east", "not 15000");
-      oak.types("lockstep cluster stop");
-      changesOnce(oak, init);
-
+      oak.types(INIT);
       String join = "lockstep join --if-missing --machine elm --masters 1";
       assertThat(elm.tries(join).exitCode()).isEqualTo(2);
       oak.types("lockstep cluster token --output json >" + tokens + "elm");
@@ -41,13 +58,7 @@ class ScriptedSetupIT {
       elm.types("touch ~/.lockstep/machine/joining");
       changesOnce(elm, join);
 
-      String create = "lockstep volume create photos --if-missing --mode 1777 --replicas ";
-      changesOnce(oak, create + "2");
-      differs(oak, create + "3 --owner 7:8", "--replicas is 2, not 3", "--owner is 0:0, not 7:8");
-      assertThat(
-              oak.types("script -qec 'lockstep volume create music --replicas 1' /dev/null").out())
-          .contains("snapshot schedule music --every");
-
+      oak.types("lockstep volume create photos --mode 1777 --replicas 2");
       String add = "lockstep client add laptop --if-missing --volume photos";
       // The first token was lost, so the second run has to print another one.
       assertThat(oak.types(add).out()).startsWith("lockstep join ").endsWith("\nchanged\n");

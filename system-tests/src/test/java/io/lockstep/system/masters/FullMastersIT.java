@@ -24,8 +24,11 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Fills three disks, each of which has a master and a storage daemon (P47). */
-@Tag("long")
+/**
+ * Fills three disks, each of which has a master and a storage daemon (P47). In the gate,
+ * FullMastersTest, RoomRuleTest and XattrQuotaTest hold this rule.
+ */
+@Tag("soak")
 @Needs({ROOT, FUSE, LOOP_DEVICES})
 class FullMastersIT {
   /** Calls {@code make} until it fails, and prints the error. */

@@ -18,9 +18,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -39,6 +41,9 @@ public class RollingUpgradeIT extends ClusterCase {
   private static final String BEHIND = "runs version 0.6.0";
   private static final long SEED = Long.getLong("seed", 1);
 
+  /** Adds the way back and the refusals of the release, and watches each process serve. */
+  private static final boolean WHOLE = Boolean.getBoolean("rolling.whole");
+
   private final Map<String, HandoverMount> mounts = new TreeMap<>();
 
   /** Scripts: one that runs the release, and a link to the one that starts the next process. */
@@ -46,6 +51,7 @@ public class RollingUpgradeIT extends ClusterCase {
 
   private Path launcher;
 
+  private final Set<String> replacedKinds = new HashSet<>();
   private HandoverLoad load;
   private int snapshots;
 
@@ -65,19 +71,26 @@ public class RollingUpgradeIT extends ClusterCase {
         isPreventedBy(BEHIND);
         replace(role, TestCluster.launcher());
       }
-      for (String role : List.of("master-2", "storage-2")) {
-        // The way back is still open.
-        replace(role, older);
-        isPreventedBy(BEHIND);
-        replace(role, TestCluster.launcher());
+      if (WHOLE) {
+        wayBackIsStillOpen();
       }
       assertThat(cluster.ask("cluster", "upgrade").out()).contains("now at feature level");
       goesOn();
-      refusesTheRelease();
+      if (WHOLE) {
+        refusesTheRelease();
+      }
       load.finish();
       assertThat(load.errors()).isZero();
     }
     provesEqual();
+  }
+
+  private void wayBackIsStillOpen() throws Exception {
+    for (String role : List.of("master-2", "storage-2")) {
+      replace(role, older);
+      isPreventedBy(BEHIND);
+      replace(role, TestCluster.launcher());
+    }
   }
 
   private void startRelease() throws Exception {
@@ -147,7 +160,6 @@ public class RollingUpgradeIT extends ClusterCase {
     }
   }
 
-  /** A master then leads, so that each version serves beside the other. */
   private void replace(String role, Path version) throws Exception {
     System.out.println(role + " gets " + version);
     choose(version);
@@ -162,6 +174,17 @@ public class RollingUpgradeIT extends ClusterCase {
       // A leader that still replays its log serves nobody, and leases end after 10 s.
       cluster.favour(role);
       LeaderLosses.awaitCaughtUp(cluster);
+    }
+    boolean firstOfItsKind = replacedKinds.add(role.replaceFirst("-\\d+$", ""));
+    if (WHOLE || firstOfItsKind) {
+      servesBesideTheOtherVersion(role);
+    } else {
+      cluster.awaitInStep();
+    }
+  }
+
+  private void servesBesideTheOtherVersion(String role) {
+    if (role.startsWith(TestCluster.MASTER)) {
       Await.until(
           role + " leads",
           () ->

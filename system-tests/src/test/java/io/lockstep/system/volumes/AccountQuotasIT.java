@@ -82,7 +82,9 @@ class AccountQuotasIT extends ClusterCase {
     wrongInputIsExplained();
   }
 
+  /** The same work as above, on a stored cluster. */
   @Test
+  @Tag("soak")
   void volumeFromBeforeQuotasGetsLimits() throws Exception {
     cluster = TestCluster.empty("stored");
     // The masters need the ports that they had.

@@ -90,7 +90,9 @@ class QuotaIT extends ClusterCase {
     script(mount, "head -c 5M /dev/zero >>next");
   }
 
+  /** In the gate, QuotaRoomTest shows this. */
   @Test
+  @Tag("soak")
   void freedSpaceCanBeUsedAtOnce() throws Exception {
     run(
         """
@@ -128,7 +130,9 @@ class QuotaIT extends ClusterCase {
     run(overwrite);
   }
 
+  /** In the gate, QuotaRoomTest shows this. */
   @Test
+  @Tag("soak")
   void fallocateReservesInTheQuota() throws Exception {
     run(
         """

@@ -274,6 +274,7 @@ class SnapshotIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   void cloneSharesBlocksAndOutlivesItsOrigin() throws Exception {
     cluster.createVolume("origin", 3);
     Path top = cluster.mount("mount-origin", "origin");

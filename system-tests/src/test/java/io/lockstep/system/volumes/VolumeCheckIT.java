@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
@@ -24,6 +25,7 @@ import tools.jackson.databind.JsonNode;
  * Tests that {@code volume check} finds damage on the disk of one member, and names the file and
  * the offset.
  */
+@Tag("long")
 @Needs(FUSE)
 class VolumeCheckIT extends ClusterCase {
   private static final int[] SIZES = {300_000, 9_000_000, 700_000};

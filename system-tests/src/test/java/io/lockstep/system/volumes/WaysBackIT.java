@@ -73,7 +73,9 @@ class WaysBackIT extends ClusterCase {
     assertThat(cluster.ask("volume", "undelete", "photos").exitCode()).isEqualTo(1);
   }
 
+  /** In the gate, DeletedRoomTest and WaysBackTest show this. */
   @Test
+  @Tag("soak")
   void deletedVolumeYieldsItsRoomBeforeAWriteOrReservationFails() throws Exception {
     cluster.createVolume("first", DISKS);
     cluster.createVolume("second", DISKS);
