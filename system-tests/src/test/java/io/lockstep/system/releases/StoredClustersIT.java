@@ -324,7 +324,8 @@ class StoredClustersIT extends ClusterCase {
   @ValueSource(strings = {"e24f1d5c", "df83ed11", "edd789db", "66e777c4", "f86f8d20"})
   @Tag("soak")
   void backupsOfMastersAndOfAVolume(String release) throws Exception {
-    restoresTheMasters(release);
+    unpack(release);
+    restoresTheMasters();
     Path top = cluster.top();
     TestCluster.Said said =
         cluster.lockstep(
@@ -352,11 +353,24 @@ class StoredClustersIT extends ClusterCase {
 
   @Test
   void backupInPlaceOfAllMasters() throws Exception {
-    restoresTheMasters("2944d894");
+    unpack("2944d894");
+    restoresTheMasters();
   }
 
-  private void restoresTheMasters(String release) throws Exception {
-    unpack(release);
+  /** The daemons then have stamps and tallies, of which the backup knows nothing. */
+  @Test
+  @Tag("soak")
+  void backupFromBeforeTheMigrationOfItsDaemons() throws Exception {
+    unpack("df83ed11");
+    opensWhole();
+    cluster.stop(TestCluster.MOUNT);
+    for (String role : cluster.directory().roles()) {
+      cluster.stop(role);
+    }
+    restoresTheMasters();
+  }
+
+  private void restoresTheMasters() throws Exception {
     TestCluster.shell("cd \"$1\"; rm -r master master-2* master-3*", cluster.top());
     try (InputStream in = Files.newInputStream(cluster.top().resolve("backup"))) {
       Restore restore = Restore.open(in);
@@ -374,6 +388,9 @@ class StoredClustersIT extends ClusterCase {
       script(demo, "cat lost+found/inode-* | cmp - late/tail && rm -r lost+found");
     }
     isWhole(demo);
+    script(
+        demo,
+        "head -c 1M /dev/urandom | tee ../written | dd of=new conv=fsync; cmp new ../written");
   }
 
   private Path opensWhole() throws Exception {
