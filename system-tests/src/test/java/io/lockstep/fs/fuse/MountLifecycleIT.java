@@ -211,7 +211,9 @@ class MountLifecycleIT {
     return matcher.find() ? Integer.parseInt(matcher.group(1)) : 0;
   }
 
+  /** In the gate, the next test shows this for a mount that is in use. */
   @Test
+  @Tag("soak")
   void sigtermUnmounts() throws Exception {
     try (MountProcess process = MountProcess.start(mountPoint.toString())) {
       long start = System.nanoTime();

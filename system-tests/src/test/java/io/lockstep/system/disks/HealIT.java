@@ -133,7 +133,7 @@ class HealIT extends ClusterCase {
         });
   }
 
-  /** Outside the soak, {@link WorkdayIT} freezes a daemon, and checks the stall and the heal. */
+  /** Outside the soak, MemberFailureTest hangs a member, and the simulator heals it. */
   @Test
   @Tag("soak")
   void frozenDaemonIsLeftBehindAndHealed() throws Exception {

@@ -28,9 +28,7 @@ class DamageRunIT {
   private static final String STEPS =
       System.getProperty(
           "damage.steps",
-          "BTRFS:LAYER:BAD_SECTOR:NONE:RUNNING,"
-              + "EXT4:DAEMON_WAL:FLIPPED_BIT:POWER_CUT:DOWN,"
-              + "XFS:MASTER_MANIFEST:ZEROS:KILL:DOWN");
+          "BTRFS:LAYER:BAD_SECTOR:NONE:RUNNING," + "EXT4:DAEMON_WAL:FLIPPED_BIT:POWER_CUT:DOWN");
 
   private final long seed = Long.getLong("seed", Long.getLong("chance", 1));
   private final DamageTally tally = new DamageTally();

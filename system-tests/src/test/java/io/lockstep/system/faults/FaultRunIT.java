@@ -22,6 +22,7 @@ import tools.jackson.databind.JsonNode;
  * Tests a cluster of real processes and mounts under faults. The checkers of the simulator judge
  * what the applications saw, and at the end all members must be in step.
  */
+@Tag("long")
 @Needs({ROOT, FUSE, LOOP_DEVICES, CONTROL_GROUPS})
 class FaultRunIT {
   /** How often each fault happens; 0 = one fault of each group, for the gate. */

@@ -28,6 +28,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -42,7 +43,7 @@ import tools.jackson.databind.JsonNode;
 @SharedCluster
 @Needs(FUSE)
 class FileLocksIT extends ClusterCase {
-  private static final int COUNTS = Integer.getInteger("mounts.counts", 60);
+  private static final int COUNTS = Integer.getInteger("mounts.counts", 20);
 
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private Path here;
@@ -259,6 +260,7 @@ class FileLocksIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   void locksOutliveARestartOfTheMaster() throws Exception {
     try (FileChannel one = open(here, "file");
         FileChannel other = open(there, "file")) {

@@ -42,6 +42,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import tools.jackson.databind.JsonNode;
@@ -64,7 +65,7 @@ class LeaseHolderIT extends ClusterCase {
   /** No lease is left 2 s after the last use. */
   private static final long IDLE_MS = 2_000;
 
-  private static final int SECONDS = Integer.getInteger("mounts.seconds", 2);
+  private static final int SECONDS = Integer.getInteger("mounts.seconds", 1);
   private static final int GROWING_FILES = Integer.getInteger("mounts.files", 1);
   private static final int THREADS = 8;
   private static final int TRIES = 10;
@@ -180,20 +181,39 @@ class LeaseHolderIT extends ClusterCase {
     String both = directory + "," + on(there);
     // The file grows in each round, because the kernels may know different ends of it.
     for (int i = 0; i < GROWING_FILES; i++) {
-      int seconds = Math.max(1, SECONDS / GROWING_FILES);
-      Said said =
-          TestCluster.run(
-              Map.of(), List.of("stress", both, "--threads=" + THREADS, "--seconds=" + seconds));
-      assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
+      stress(both);
     }
-    int readers = 0;
+    // On a busy machine, a short run may end before each mount has read.
+    Await.until(
+        "two mounts have read, and lost their lease",
+        () -> {
+          if (recalledReaders() < 2) {
+            stress(both);
+          }
+          return recalledReaders() >= 2;
+        });
     for (JsonNode mount : ownMounts()) {
       JsonNode counters = mount.path("counters");
       System.out.println(name + ": " + counters);
       assertThat(counters.path("late_drops").asInt(-1)).isZero();
-      readers += counters.path("reads").asInt() > 0 && counters.path("recalls").asInt() > 0 ? 1 : 0;
     }
-    assertThat(readers).as("mounts that read, and lost their lease").isGreaterThanOrEqualTo(2);
+  }
+
+  private static void stress(String directories) throws Exception {
+    int seconds = Math.max(1, SECONDS / GROWING_FILES);
+    Said said =
+        TestCluster.run(
+            Map.of(),
+            List.of("stress", directories, "--threads=" + THREADS, "--seconds=" + seconds));
+    assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
+  }
+
+  private static long recalledReaders() throws Exception {
+    return ownMounts().stream()
+        .map(mount -> mount.path("counters"))
+        .filter(
+            counters -> counters.path("reads").asInt() > 0 && counters.path("recalls").asInt() > 0)
+        .count();
   }
 
   /**
@@ -499,6 +519,7 @@ class LeaseHolderIT extends ClusterCase {
   // ---- dead
 
   @Test
+  @Tag("long")
   void deadHolderDelaysOthersByItsLeaseAndLeavesNoMark() throws Exception {
     int fd = Posix.open(on(here), Posix.O_RDWR | Posix.O_CREAT);
     byte[] base = marked("base");

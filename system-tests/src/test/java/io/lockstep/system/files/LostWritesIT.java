@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test;
  * Tests who hears of writes that a suddenly full disk has lost, through the real kernel (P45). The
  * programs are in {@code lost-writes.py}.
  */
+@Tag("long")
 @Needs({ROOT, FUSE, LOOP_DEVICES})
 class LostWritesIT extends ClusterCase {
   private static final String MUTANT = "mount-mutant";
@@ -92,7 +93,6 @@ class LostWritesIT extends ClusterCase {
   }
 
   @Test
-  @Tag("long")
   void recoveryIsNotLockedOutIfTheLossFollowsTheCrash() throws Exception {
     recoverFromALossAfterACrash(mount.point());
   }
@@ -113,7 +113,6 @@ class LostWritesIT extends ClusterCase {
   }
 
   @Test
-  @Tag("long")
   void hiddenProgramHasCrashedIfItEndsWithALock() throws Exception {
     runHidden("");
   }
@@ -147,7 +146,6 @@ class LostWritesIT extends ClusterCase {
   }
 
   @Test
-  @Tag("long")
   void mutantsThatOnlyARealKernelShowsAreCaught() throws Exception {
     cluster.plant(
         MUTANT,
@@ -169,7 +167,6 @@ class LostWritesIT extends ClusterCase {
   }
 
   @Test
-  @Tag("long")
   void mutantsOfTheRuleForCrashesAreCaught() throws Exception {
     Patch patch =
         Patch.of(
@@ -193,7 +190,9 @@ class LostWritesIT extends ClusterCase {
         .hasMessageContaining("AssertionError: lock");
   }
 
+  /** Outside the soak, UnreportedLossTest and FstabIT show the two halves of this. */
   @Test
+  @Tag("soak")
   void umountFailsForALossUnlessItsFileIsDeleted() throws Exception {
     Path point = cluster.mount("mount-b", VOLUME);
     run("lose", point.resolve("deleted"));

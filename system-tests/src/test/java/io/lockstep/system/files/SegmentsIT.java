@@ -94,7 +94,9 @@ public class SegmentsIT extends ClusterCase {
     }
   }
 
+  /** In the gate, FsxIT shows this without segments. */
   @Test
+  @Tag("soak")
   @Needs(IO_URING)
   void everyWayToMoveBytesWorksAsOnALocalFile() throws Exception {
     TestCluster.shell(

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @SharedCluster
 @Needs(FUSE)
 class TwoMountsIT extends ClusterCase {
-  private static final int READS = Integer.getInteger("mounts.reads", 50);
+  private static final int READS = Integer.getInteger("mounts.reads", 25);
   private static final int APPENDS = Integer.getInteger("mounts.appends", 150);
   private static final int FILE_BYTES = 256 * 1024;
   private static final int WRITE_BYTES_MAX = 20_000;

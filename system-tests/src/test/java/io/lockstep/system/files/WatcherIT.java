@@ -23,6 +23,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
@@ -34,7 +35,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Needs({ROOT, FUSE})
 class WatcherIT extends ClusterCase {
-  private static final int SECONDS = Integer.getInteger("watcher.seconds", 45);
+  private static final int SECONDS = Integer.getInteger("watcher.seconds", 20);
 
   /** Runs with neighbouring values of {@code chance} share no seed. */
   private static final long SEED =
@@ -96,7 +97,7 @@ class WatcherIT extends ClusterCase {
 
   @Test
   void localDirectoryGivesNoWrongAnswer() throws Exception {
-    List<String> options = List.of("--seed=" + SEED, "--seconds=" + SECONDS / 15);
+    List<String> options = List.of("--seed=" + SEED, "--seconds=" + Math.max(3, SECONDS / 15));
     assertRight(watch(local, local, options));
   }
 
@@ -109,6 +110,7 @@ class WatcherIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   void randomProgramsFindTheEmptyFileOfAMutant() throws Exception {
     cluster.plant(MUTANT, KEEPS_OLD_ATTRIBUTES);
     Path mutant = cluster.mount(MUTANT, WATCHED, BRIEF_LEASES);

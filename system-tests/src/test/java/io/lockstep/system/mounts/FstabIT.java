@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -117,6 +118,7 @@ class FstabIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   void lastUmountReportsALossWhicheverHomeAndPathTheMountHad() throws Exception {
     // Other tests must not wait for a lease of the killed mount on their directory.
     Files.createDirectory(own(mounted(TestCluster.MOUNT)).resolve("killed"));

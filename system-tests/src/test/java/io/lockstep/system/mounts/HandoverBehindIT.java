@@ -29,7 +29,8 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * Runs the watcher of {@code system-tests/src/test/watcher} through handovers, on a mount that
- * writes behind and one that does not (P17). The last test ends the first mount.
+ * writes behind and one that does not (P17). The last test ends the first mount. Outside the soak,
+ * HandoverHuntTest checks the answers around handovers.
  */
 @Tag("long")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
@@ -53,10 +54,10 @@ class HandoverBehindIT extends ClusterCase {
   static void start() throws Exception {
     start("handover-behind", Integer.getInteger("handover.replicas", 1));
     behind = new HandoverMount(cluster, BEHIND, "handover,names=behind");
-    strict = new HandoverMount(cluster, "mount-strict", "handover");
   }
 
   @Test
+  @Tag("soak")
   @Order(1)
   void upgradesGiveNoWrongAnswer() throws Exception {
     watchThrough(() -> {
@@ -66,6 +67,7 @@ class HandoverBehindIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   @Order(2)
   void crashOfAMountThatLooksGivesNoWrongAnswer() throws Exception {
     watchThrough(
@@ -80,6 +82,9 @@ class HandoverBehindIT extends ClusterCase {
 
   /** The watcher is at work before the first fault, and begins new programs until the last. */
   private static void watchThrough(Faults faults, String... options) throws Exception {
+    if (strict == null) {
+      strict = new HandoverMount(cluster, "mount-strict", "handover");
+    }
     Path local = Files.createTempDirectory(cluster.top(), "watched");
     Path running = local.resolve("running");
     List<String> command = new ArrayList<>(List.of("python3", "-B"));

@@ -37,6 +37,7 @@ import tools.jackson.databind.JsonNode;
 /** Tests mounts that outlive their processes (P17). The last tests end the mounts. */
 @Timeout(Await.TEST_SECONDS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("long")
 @Needs(FUSE)
 class HandoverIT extends ClusterCase {
   private static final String HERE = "mount-here";
@@ -74,6 +75,21 @@ class HandoverIT extends ClusterCase {
     byte[] bytes = new byte[length];
     Posix.check("pread", Posix.C.pread(fd, bytes, length, 0));
     return new String(bytes, StandardCharsets.UTF_8);
+  }
+
+  @Test
+  @Order(0)
+  void storesOutliveAHandoverButUndoNoChangeOfAnotherMount() throws Exception {
+    Path habits = Path.of(HandoverIT.class.getResource("/programs/habits.py").toURI());
+    String play = "MEANWHILE='kill -9 %d' python3 '%s' outliving '%s/stores' '%s/stores'";
+    try {
+      assertThat(
+              script(
+                  cluster.top(), play.formatted(cluster.process(HERE).pid(), habits, here, there)))
+          .isEmpty();
+    } finally {
+      mount.awaitSuccessor();
+    }
   }
 
   @Test
@@ -146,7 +162,6 @@ class HandoverIT extends ClusterCase {
 
   @Test
   @Order(2)
-  @Tag("long")
   void scriptThatHasLostItsLockStaysFencedThroughAnUpgrade() throws Exception {
     String script = "exec 9>lock; flock 9; echo locked; read; mkdir fenced; exec 9>&-; mkdir free";
     Process shell = new ProcessBuilder("bash", "-c", script).directory(here.toFile()).start();

@@ -44,7 +44,7 @@ class WaitingCallsIT extends ClusterCase {
 
   /** In the gate, OutagesTest and OrderlyStopTest simulate this. */
   @Test
-  @Tag("long")
+  @Tag("soak")
   void writerWaitsWhileTwoDaemonsRestart() throws Exception {
     Path file = own(mounted(TestCluster.MOUNT)).resolve("waiting-writer");
     cluster.awaitInStep();

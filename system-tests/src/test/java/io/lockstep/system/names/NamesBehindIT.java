@@ -35,6 +35,7 @@ import tools.jackson.databind.JsonNode;
 @SharedCluster
 @Order(Integer.MAX_VALUE - 1) // Late, because each later check of the volume reads its many files.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("long")
 @Needs(FUSE)
 class NamesBehindIT extends ClusterCase {
   private static final int KILLS = Integer.getInteger("behind.kills", 1);

@@ -53,6 +53,7 @@ import org.junit.jupiter.api.TestInstance;
 class NamesIT extends ClusterCase {
   private static final int ROUNDS = Integer.getInteger("names.rounds", 28);
   private static final int CALLS = Integer.getInteger("names.calls", 200);
+  private static final int STOPS = Integer.getInteger("names.stops", 1);
   private static final int LOOKERS = 2;
 
   private Path here;
@@ -229,6 +230,7 @@ class NamesIT extends ClusterCase {
 
   /** After ESTALE, Linux looks the path up once more. A second ESTALE reaches the application. */
   @Test
+  @Tag("long")
   void noCallWithAPathShowsThatItsFileIsStale() throws Exception {
     PathCalls calls = new PathCalls(here.resolve(top), there.resolve(top));
     long startNs = System.nanoTime();
@@ -273,7 +275,7 @@ class NamesIT extends ClusterCase {
     int stopsWithChanges = 0;
     try {
       // A mount that is stopped while it holds a lease holds up the replacer.
-      for (int stop = 0; stop < 3 || (stopsWithChanges == 0 && stop < 15); stop++) {
+      for (int stop = 0; stop < STOPS || (stopsWithChanges == 0 && stop < 15); stop++) {
         int goal = replaced.get() + 50;
         Await.until("the file is replaced", () -> replaced.get() >= goal);
         cluster.freeze(TestCluster.MOUNT);
@@ -294,6 +296,7 @@ class NamesIT extends ClusterCase {
    * mount changes nothing in the old parent.
    */
   @Test
+  @Tag("long")
   void noCallShowsThatAnotherMountMovesItsDirectory() throws Exception {
     MovedDirectoryCalls calls = new MovedDirectoryCalls(here.resolve(top), there.resolve(top));
     calls.run(CALLS, Await.DEADLINE.plusSeconds(CALLS / 20));

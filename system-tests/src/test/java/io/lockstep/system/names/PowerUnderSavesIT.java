@@ -31,8 +31,9 @@ import org.junit.jupiter.api.Test;
 /**
  * Cuts the power of all daemons while small synced files are at each stage between row and file
  * (P35). Any later sync of the database would hide a missing one, so there are several cuts.
+ * Outside the soak, InlineCrashTest simulates this.
  */
-@Tag("long")
+@Tag("soak")
 @Needs({ROOT, FUSE, LOOP_DEVICES})
 class PowerUnderSavesIT extends ClusterCase {
   private static final int MEMBERS = 2;

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import tools.jackson.databind.JsonNode;
 
 /** Tests what Linux's programs assume of a filesystem, although POSIX does not say it. */
@@ -43,6 +43,10 @@ class LinuxHabitsIT extends ClusterCase {
     try (InputStream source = LinuxHabitsIT.class.getResourceAsStream("/programs/habits.py")) {
       Files.copy(source, cluster.top().resolve("habits.py"));
     }
+  }
+
+  static List<Boolean> handovers() {
+    return Boolean.getBoolean("habits.handovers") ? List.of(false, true) : List.of(false);
   }
 
   /** With {@code handover}, the first mount's process is killed in the middle of the scene. */
@@ -73,7 +77,7 @@ class LinuxHabitsIT extends ClusterCase {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
+  @MethodSource("handovers")
   void aMappedFileThatIsTruncatedLeavesNoPagesAtARecall(boolean handover) throws Exception {
     String longestMs = play("truncating", cluster.directory().logFile(KEPT), handover);
 
@@ -81,13 +85,13 @@ class LinuxHabitsIT extends ClusterCase {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
+  @MethodSource("handovers")
   void aChildStartsOnceThePausedMemberGoesOn(boolean handover) throws Exception {
     assertThat(play("starting", cluster.process(STORAGE).pid(), handover)).isEmpty();
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
+  @MethodSource("handovers")
   @Needs(ROOT)
   void rootsOfBindMountsOutliveTheirNamesUntilTheyAreUnmounted(boolean handover) throws Exception {
     long before = settledBytes();
@@ -114,11 +118,6 @@ class LinuxHabitsIT extends ClusterCase {
   }
 
   @Test
-  void storesOutliveAHandoverButUndoNoChangeOfAnotherMount() throws Exception {
-    assertThat(play("outliving", "", true)).isEmpty();
-  }
-
-  @Test
   void sqliteInWalModeKeepsTheCommitsOfTwoMounts() throws Exception {
     assertThat(play("committing", 20, false)).isEmpty();
   }
@@ -141,9 +140,10 @@ class LinuxHabitsIT extends ClusterCase {
     assertThat(play("appending", 300, false)).isEmpty();
   }
 
-  @Test
-  void aRunningProgramIsBusyOnOtherMountsAlsoAfterAHandover() throws Exception {
-    assertThat(play("running", "", true)).isEmpty();
+  @ParameterizedTest
+  @MethodSource("handovers")
+  void aRunningProgramIsBusyOnOtherMounts(boolean handover) throws Exception {
+    assertThat(play("running", "", handover)).isEmpty();
   }
 
   @Test

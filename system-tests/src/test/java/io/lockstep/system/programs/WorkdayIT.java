@@ -16,10 +16,13 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Tests that real programs see no error while processes of the cluster die and hang. */
+/**
+ * Tests that real programs see no error while processes of the cluster die and hang. Outside the
+ * soak, FaultRunIT shows this with a checked load.
+ */
 @SharedCluster
 @Order(Integer.MAX_VALUE - 1) // Late, because it leaves the most files.
-@Tag("long")
+@Tag("soak")
 @Needs(FUSE)
 class WorkdayIT extends ClusterCase {
   /** No stall may be longer than 10 s. */

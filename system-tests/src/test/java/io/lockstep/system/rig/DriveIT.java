@@ -14,6 +14,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -23,8 +24,14 @@ import org.junit.jupiter.params.provider.EnumSource;
 class DriveIT {
   private static final int LAST_BLOCK = 2 * Drive.SECTOR_BYTES;
 
+  @Test
+  void damageOnExt4OutlastsAPowerCut() throws Exception {
+    damageOutlastsAPowerCutAndUnsyncedBytesDoNot(Filesystem.EXT4);
+  }
+
   @ParameterizedTest
-  @EnumSource
+  @Tag("soak")
+  @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "EXT4")
   void damageOutlastsAPowerCutAndUnsyncedBytesDoNot(Filesystem filesystem) throws Exception {
     byte[] bytes = new byte[LAST_BLOCK + 100];
     new Random(1).nextBytes(bytes);

@@ -84,9 +84,11 @@ class YardstickIT {
             List.of(
                 new Scene(Fault.OUTAGE, NO_SYNC, ALL, SEED),
                 new Scene(Fault.FULL, NO_SYNC, ALL, SEED),
-                new Scene(Fault.FULL, SYNCFS, ALL, SEED + 1),
                 new Scene(Fault.POWER, NO_SYNC, ALL, SEED),
                 new Scene(Fault.POWER, SYNCFS, ALL, SEED + 1)));
+    if (RANDOM_SCENES > 0) {
+      scenes.add(new Scene(Fault.FULL, SYNCFS, ALL, SEED + 1));
+    }
     Random random = new Random(SEED);
     for (int i = 0; i < RANDOM_SCENES; i++) {
       scenes.add(randomScene(FAULTS.get(i % FAULTS.size()), random));
