@@ -43,9 +43,9 @@ class BlindHuntTest {
     "HEAL_EMPTIES_LOST_COPY, SYNC_FAILURE, 10566",
     "WRITE_OUTLIVES_LEASE, STORM, 3584",
     "SOURCE_WITHOUT_CHECKSUMS, STORM, 1",
-    "TWO_SENDERS, STORM, 1",
-    "HEAL_FROM_RESTARTED_SOURCE, STORM, 784",
-    "NO_FENCE, AIMED, 26484"
+    "TWO_SENDERS, STORM, 6416",
+    "HEAL_FROM_RESTARTED_SOURCE, STORM, 6062",
+    "NO_FENCE, AIMED, 29206"
   })
   void watchesSeeABugBeforeAnyProgramDoes(PastBug bug, Fault fault, long first) {
     Seeds seeds =

@@ -35,6 +35,7 @@ class BurstsTest {
     "REPORTS_BUFFERED, LATE_AT_MEMBERS, 12",
     "SHARES_TOKEN, LATE_AT_NEXT_MASTER, 1"
   })
+  @Tag("soak")
   void randomSeedsFindThePlantedBug(SizeVariant bug, Plot plot, long from) {
     for (long seed = from; seed < from + SEEDS_MAX; seed++) {
       List<String> wrong =

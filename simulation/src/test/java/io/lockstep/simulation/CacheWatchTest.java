@@ -7,13 +7,12 @@ import io.lockstep.replication.writes.SizeOwner;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.faults.Fault;
 import io.lockstep.simulation.work.WatchedWork;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The seeds of the hunt that watch all caches. */
-@Timeout(600)
 class CacheWatchTest {
   private static final Seeds HEALTHY = Seeds.with(Feature.HEALTHY).and(Recipe::hasShippedSettings);
 
@@ -81,6 +80,7 @@ class CacheWatchTest {
   }
 
   @Test
+  @Tag("long")
   void lookingChangesNothing() {
     long seed = HEALTHY.and(recipe -> recipe.has(Feature.SEGMENTS)).firstSeed();
     Simulation alone = new Simulation(Swarm.recipe(seed), Variants.production());
@@ -91,8 +91,16 @@ class CacheWatchTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void watcherSeesEachKindOfWrongAnswer(Mutant mutant) {
+    long first =
+        switch (mutant) {
+          case LINK_COUNT -> 240;
+          case BYTES, KERNEL_PAGES -> 64;
+          default -> 1;
+        };
     HEALTHY
+        .from(first)
         .and(recipe -> mutant != Mutant.SEGMENTS || recipe.has(Feature.SEGMENTS))
         .showing("wrong " + mutant.objection)
         .assertFind(mutant, mutant.patch);

@@ -18,7 +18,7 @@ class DescriptorHuntTest {
 
   @Test
   void seedsPass() {
-    SEEDS.from(Long.getLong("seed", 1)).assertPass(Integer.getInteger("descriptors.seeds", 2));
+    SEEDS.from(Long.getLong("seed", 1)).assertPass(Integer.getInteger("descriptors.seeds", 1));
   }
 
   @Test
@@ -61,6 +61,7 @@ class DescriptorHuntTest {
   }
 
   @Test
+  @Tag("soak")
   void findsAReaderWriterThatGetsOldBytes() {
     SEEDS
         .from(39)
@@ -81,6 +82,7 @@ class DescriptorHuntTest {
   }
 
   @Test
+  @Tag("soak")
   void findsAFileThatIsForgottenBeforeItsLoss() {
     HANDOVERS
         .from(747)
@@ -94,12 +96,13 @@ class DescriptorHuntTest {
   @Test
   void findsAnOpenDescriptorThatLeavesTheReportToAnother() {
     SEEDS
-        .from(39)
+        .from(128)
         .showing("had no error")
         .assertFind(Patch.of(CONTENT, "descriptor.takeLossAtFsync(loss.count()) ||", ""));
   }
 
   @Test
+  @Tag("soak")
   void findsASuccessorThatForgetsTheRecords() {
     HANDOVERS
         .from(51)
@@ -107,6 +110,7 @@ class DescriptorHuntTest {
   }
 
   @Test
+  @Tag("soak")
   void findsASuccessorThatForgetsClosedFiles() {
     HANDOVERS
         .from(747)

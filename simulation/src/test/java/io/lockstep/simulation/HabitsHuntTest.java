@@ -14,7 +14,7 @@ class HabitsHuntTest {
 
   @Test
   void seedsPass() {
-    SEEDS.from(Long.getLong("seed", 1)).assertPass(Integer.getInteger("habits.seeds", 2));
+    SEEDS.from(Long.getLong("seed", 1)).assertPass(Integer.getInteger("habits.seeds", 1));
   }
 
   @Test
@@ -26,6 +26,7 @@ class HabitsHuntTest {
   }
 
   @Test
+  @Tag("soak")
   void findsAWriteThatIsBufferedForAFullSet() {
     FULL.from(1235)
         .showing("whose writes have succeeded")

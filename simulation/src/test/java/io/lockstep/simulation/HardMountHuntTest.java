@@ -2,9 +2,11 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.faults.Fault;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Shows that the hunt notices a call that fails where it should wait (I10). */
+@Tag("soak")
 class HardMountHuntTest {
   @Test
   void callThatKeepsItsDeadlineIsFound() {

@@ -25,12 +25,14 @@ class HuntTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void workloadPassesWithTheShippedSettings(Workload workload) {
     Seeds.of(workload).and(Recipe::hasShippedSettings).assertPass(SEEDS);
   }
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void featurePasses(Feature feature) {
     Seeds.with(feature).assertPass(SEEDS);
   }
@@ -49,6 +51,7 @@ class HuntTest {
 
   @ParameterizedTest
   @EnumSource(names = {"WRITE_ACROSS_PIECES", "CUT_REST_DROPPED"})
+  @Tag("soak")
   void seedsWithSegmentsReach(RareBranch mark) {
     Seeds.with(Feature.SEGMENTS).assertReach(mark);
   }
@@ -62,11 +65,13 @@ class HuntTest {
         "RELEASED_SIZE_CACHED",
         "LENGTH_SYNCED_AHEAD"
       })
+  @Tag("soak")
   void watchedSeedsReach(RareBranch mark) {
     Seeds.of(Workload.WATCHED_FILES).assertReach(mark);
   }
 
   @Test
+  @Tag("soak")
   void rottingDiskFindsAMissingVote() {
     Seeds.of(Workload.AGED_FILE)
         .from(1058)
@@ -80,6 +85,7 @@ class HuntTest {
   }
 
   @Test
+  @Tag("long")
   void rottingDiskFindsAScrubThatWorksOnlyWhenRepeated() {
     String scrub = "enqueue(replica, true);";
     String wasAsked =
@@ -103,6 +109,7 @@ class HuntTest {
   }
 
   @Test
+  @Tag("long")
   void seedReplaysAlsoBesideItself() {
     for (long seed : Seeds.with(Feature.CLONES).atMost(SEEDS).stream().toArray()) {
       CompletableFuture<Long> beside = CompletableFuture.supplyAsync(() -> traceHash(seed));
@@ -115,6 +122,7 @@ class HuntTest {
   }
 
   @Test
+  @Tag("long")
   void failureEndsTheHuntWithTheCommandThatReplaysIt() {
     ByteArrayOutputStream printed = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(printed, true, UTF_8);

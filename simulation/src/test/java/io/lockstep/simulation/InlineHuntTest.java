@@ -8,6 +8,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs seeds of the hunt that have inline objects (P35). */
+@Tag("soak")
 class InlineHuntTest {
   private static final Seeds SEEDS = Seeds.of(Workload.BURSTS).and(Recipe::hasShippedSettings);
 
@@ -19,13 +20,11 @@ class InlineHuntTest {
   }
 
   @Test
-  @Tag("soak")
   void huntFindsAnUnsyncedRemoval() {
     assertFound(Patch.of("io.lockstep.storage.store.InlineRows", "batch.requireSync();", ""));
   }
 
   @Test
-  @Tag("soak")
   void huntFindsABirthOnAHealingMember() {
     assertFound(
         Patch.of(

@@ -10,9 +10,11 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Simulates mounts that ask for the delegation of file locks with every operation (P21). */
+@Tag("long")
 class LockDelegationTest {
   private static final LockDelegationRules GREEDY =
       new LockDelegationRules() {

@@ -3,7 +3,6 @@ package io.lockstep.simulation;
 import io.lockstep.core.patch.Patch;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** The seeds of the hunt in which one volume mirrors another (P51). */
 class MirrorHuntTest {
@@ -12,7 +11,6 @@ class MirrorHuntTest {
 
   @Test
   @Tag("soak")
-  @Timeout(900)
   void pairsEqualTheSourceThroughStormsAndSwitches() {
     MIRRORS.from(Long.getLong("mirror.first", 1)).assertPass(Integer.getInteger("mirror.seeds", 1));
   }

@@ -31,6 +31,7 @@ class MovesTest {
   }
 
   @Test
+  @Tag("long")
   void repairsAndMovesSurviveFaults() {
     assertSurvives(1);
   }
@@ -42,6 +43,7 @@ class MovesTest {
   }
 
   @Test
+  @Tag("long")
   void leavingTooFewCopiesIsCaught() {
     PlacementRules hasty =
         new PlacementRules() {

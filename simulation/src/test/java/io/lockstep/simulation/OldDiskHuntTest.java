@@ -2,9 +2,11 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.DirectoryAges;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The hunt finds a master that takes an old disk for the current one (P30, P55). */
+@Tag("soak")
 class OldDiskHuntTest {
   @Test
   void seedsWithRollbacksFindAnIgnoredStampAndTally() {

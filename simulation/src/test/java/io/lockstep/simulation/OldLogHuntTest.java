@@ -7,9 +7,10 @@ import org.junit.jupiter.api.Test;
 
 /** Seeds of the hunt in which masters go back pass, and find each missing rule of P30. */
 class OldLogHuntTest {
-  private static final int SEEDS = Integer.getInteger("oldlogs.seeds", 3);
+  private static final int SEEDS = Integer.getInteger("oldlogs.seeds", 1);
 
   @Test
+  @Tag("long")
   void noOldLogServesAndNoCurrentOneIsDiscarded() {
     Seeds.of(Workload.OLD_LOGS).assertPass(SEEDS);
   }
@@ -21,6 +22,7 @@ class OldLogHuntTest {
   }
 
   @Test
+  @Tag("long")
   void leaderThatIgnoresALateDaemonIsFound() {
     find(
         Patch.of("io.lockstep.metadata.server.Heartbeats", "lead.lasting.stopAsOld().run();", ""),

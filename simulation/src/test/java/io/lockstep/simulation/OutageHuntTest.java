@@ -9,6 +9,7 @@ class OutageHuntTest {
   private static final int SEEDS_MAX = 300;
 
   @Test
+  @Tag("soak")
   void ignoringTheWriterTokenIsFound() {
     assertFound(
         Patch.of(
@@ -53,6 +54,7 @@ class OutageHuntTest {
   }
 
   @Test
+  @Tag("long")
   void leavingNoCourtesyStateIsFound() {
     assertFound(
         Patch.of(

@@ -21,6 +21,7 @@ class RelayHuntTest {
   }
 
   @Test
+  @Tag("soak")
   void trustingDamagedBytesIsFound() {
     STREAMS
         .from(84)
@@ -32,6 +33,7 @@ class RelayHuntTest {
   }
 
   @Test
+  @Tag("long")
   void writingWithoutALeaseIsFound() {
     STREAMS
         .from(136)

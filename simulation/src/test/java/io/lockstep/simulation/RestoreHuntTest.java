@@ -54,11 +54,13 @@ class RestoreHuntTest {
   }
 
   @Test
+  @Tag("long")
   void seedWithThreeMastersPasses() {
     Seeds.of(Workload.RESTORES).and(recipe -> recipe.has(Feature.THREE_MASTERS)).assertPass(1);
   }
 
   @Test
+  @Tag("long")
   void seedThatChecksSnapshotsPasses() {
     Seeds.with(Feature.RESTORE, Feature.SNAPSHOTS).assertPass(1);
   }

@@ -8,11 +8,11 @@ import io.lockstep.simulation.cluster.Variants;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The hunt finds wrong rules of P26, in seeds that production passes. */
+@Tag("soak")
 class SegmentHuntTest {
 
   @ParameterizedTest
@@ -36,8 +36,6 @@ class SegmentHuntTest {
     "SETTLES_HEAD_ALONE, 505",
     "KEEPS_LOSSES, 1"
   })
-  @Tag("soak")
-  @Timeout(900)
   void seedsWithLargeFilesFindIt(SegmentMutant mutant, long first) {
     Seeds.of(Workload.LARGE_FILES).from(first).assertFind(mutant, mutant.patch());
   }
@@ -47,8 +45,6 @@ class SegmentHuntTest {
    * as if its list of cuts were full, and the seed must pass that way without the mutant.
    */
   @Test
-  @Tag("soak")
-  @Timeout(900)
   void seedsWithFullListsOfCutsFindDropsWithBytes() {
     String hasRoom = "earlier < SegmentTruncations.MAX";
     Patch right = Patch.of("io.lockstep.replication.segments.Reshape", hasRoom, "false");

@@ -8,6 +8,7 @@ import org.junit.jupiter.api.Test;
 /** Random seeds find a sick machine that harms the others, and false alarms (P8). */
 class SickHuntTest {
   @Test
+  @Tag("long")
   void testingWithSmallMessagesIsFound() {
     seeds(Sickness.NO_LARGE_FRAMES)
         .from(278)

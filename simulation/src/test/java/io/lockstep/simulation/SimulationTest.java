@@ -44,6 +44,7 @@ class SimulationTest {
   }
 
   @Test
+  @Tag("long")
   void nothingIsViolatedUnderFaults() {
     long first = Long.getLong("seed", 1);
     int faults = 0;
@@ -73,6 +74,7 @@ class SimulationTest {
   }
 
   @Test
+  @Tag("long")
   void tinySetsSurviveFaults() {
     int faults = 0;
     for (long seed = 1; seed <= Math.max(1, SEEDS / 6); seed++) {
@@ -89,6 +91,7 @@ class SimulationTest {
   }
 
   @Test
+  @Tag("long")
   void scatteredWritesEndEqualOnSlowDisks() {
     Set<Fault> faults =
         EnumSet.of(
@@ -126,6 +129,7 @@ class SimulationTest {
   }
 
   @Test
+  @Tag("soak")
   void scansNoticeAListingThatLends() {
     Patch mutant =
         Patch.of(
@@ -160,6 +164,7 @@ class SimulationTest {
 
   /** Another JVM has other identity hashes, another order in hash sets, and other threads. */
   @Test
+  @Tag("long")
   void theSameSeedGivesTheSameTraceInAnotherJvm() throws Exception {
     String draws = "-Dsimulation.draws=" + Integer.getInteger("simulation.draws", 0);
     List<String> command = ChildJvm.command(Simulate.class, "-Xmx400m", draws);

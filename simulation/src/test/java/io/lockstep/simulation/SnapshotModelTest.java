@@ -2,10 +2,12 @@ package io.lockstep.simulation;
 
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.patch.Patch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SnapshotModelTest {
   @Test
+  @Tag("long")
   void modelSeesThatASnapshotKeepsNoSegment() {
     String wanted = "SnapshotOperations.isWanted(namespace, state, inode)";
     Patch mutant =
@@ -21,6 +23,7 @@ class SnapshotModelTest {
   }
 
   @Test
+  @Tag("soak")
   void huntCopiesSmallObjectsInOneCall() {
     Seeds seeds = Seeds.with(Feature.SNAPSHOTS, Feature.CLONES).and(Recipe::copiesSmallObjects);
     seeds.assertReach(RareBranch.SMALL_COPIES_MADE);

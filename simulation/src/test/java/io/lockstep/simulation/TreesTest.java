@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -52,6 +53,7 @@ class TreesTest {
   }
 
   @Test
+  @Tag("long")
   void requestThatOvertakesTheQueueIsCaught() {
     noticed(
         1,
@@ -68,6 +70,7 @@ class TreesTest {
   }
 
   @Test
+  @Tag("long")
   void usingAGrantAfterItsRecallIsCaught() {
     noticed(
         2,
@@ -84,6 +87,7 @@ class TreesTest {
   }
 
   @Test
+  @Tag("long")
   void givingBackBeforeTheChangesIsCaught() {
     noticed(1, Set.of(), () -> Tamper.sends("mount", TreesTest::givingBackFirst));
   }
@@ -101,11 +105,13 @@ class TreesTest {
   }
 
   @Test
+  @Tag("long")
   void answeringQueriesWithoutARecallIsCaught() {
     noticed(3, Set.of(), () -> Variants.production().withLog(Mutants::hidingDelegations));
   }
 
   @Test
+  @Tag("long")
   void removingADirectoryThatIsNotHeldIsCaught() {
     noticed(
         5,

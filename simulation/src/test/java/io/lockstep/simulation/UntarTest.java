@@ -29,6 +29,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -65,18 +66,21 @@ class UntarTest {
   }
 
   @Test
+  @Tag("long")
   void renameOfAFileWhoseBytesAreNotSentIsCaught() {
     noticed(
         Blow.KILL, "was renamed", () -> Tamper.skips("mount", to -> true, Request::hasWriteObject));
   }
 
   @Test
+  @Tag("long")
   void fsyncThatMakesNoBytesDurableIsCaught() {
     noticed(
         Blow.POWER, "was synced", () -> Tamper.skips("mount", to -> true, Request::hasSyncObjects));
   }
 
   @Test
+  @Tag("long")
   void batchThatLeavesAChangeOutIsCaught() {
     noticed(Blow.KILL, "no prefix", () -> Tamper.sends("mount", UntarTest::withoutFirstLink));
   }

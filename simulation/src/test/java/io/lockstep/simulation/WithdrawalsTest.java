@@ -3,6 +3,7 @@ package io.lockstep.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class WithdrawalsTest {
@@ -30,6 +31,7 @@ class WithdrawalsTest {
   }
 
   @Test
+  @Tag("long")
   void resultOfASeedHasWhatItsCheckersHaveWithdrawn() {
     long seed = Seeds.of(Workload.AGED_FILE).and(Recipe::hasShippedSettings).firstSeed();
 

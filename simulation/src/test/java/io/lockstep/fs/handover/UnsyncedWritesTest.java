@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -232,6 +233,7 @@ class UnsyncedWritesTest {
   }
 
   @Test
+  @Tag("long")
   void lockingOutTheRecoveryOfADirectWriterIsCaught() {
     Patch.of(
             "io.lockstep.replication.writes.FileWrites",
@@ -323,12 +325,14 @@ class UnsyncedWritesTest {
   }
 
   @Test
+  @Tag("long")
   void notesWithoutClosedFilesAreCaught() {
     Patch.of(Handles.class, "closed.note(kept.file.content(), kept.file.set());", "")
         .assertCaughtBy(() -> play(UnsyncedWritesTest::powerCutAfterACloseAndACrashIsReported));
   }
 
   @Test
+  @Tag("long")
   void notesWithoutRecordsAreCaught() {
     Patch.of(LossNotes.class, "log.put(entry(record));", "")
         .assertCaughtBy(() -> play(UnsyncedWritesTest::lossOfAClosedFileOutlastsTwoHandovers));

@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -155,12 +156,14 @@ class AutomaticBackupsTest {
   }
 
   @Test
+  @Tag("long")
   void countingStampsIsCaught() {
     Patch.of(LastChanges.class, "case NOTE_STAMPS,", "case")
         .assertCaughtBy(() -> new AutomaticBackupsTest().idleEntriesAndRestartsAreNoChanges());
   }
 
   @Test
+  @Tag("long")
   void skippingTheSyncIsCaught() {
     Patch.of("io.lockstep.storage.backups.BackupDirectory", "file.force(true);", "")
         .assertCaughtBy(() -> new AutomaticBackupsTest().backupSurvivesAPowerCutOnceItIsReported());

@@ -8,6 +8,7 @@ import io.lockstep.wire.message.Request.BodyCase;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -60,6 +61,7 @@ class BadPathTest {
 
   @ParameterizedTest
   @MethodSource("mutants")
+  @Tag("long")
   void mutantIsCaught(Patch mutant) {
     assertThat(
             mutant.assertCaughtBy(

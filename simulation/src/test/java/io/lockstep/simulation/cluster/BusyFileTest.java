@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -138,6 +139,7 @@ class BusyFileTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void neverHoldingIsCaught() {
     assertCaught(
         Patch.of(HOLDING_TIME, "soon && skips == 0", "false"),
@@ -146,6 +148,7 @@ class BusyFileTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void holdingWithoutALimitIsCaught() {
     assertCaught(
         Patch.of(HOLDING_TIME, "2 * waitedNs, limitNs", "2 * waitedNs, Long.MAX_VALUE"),
@@ -154,6 +157,7 @@ class BusyFileTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void fillingTheBufferDuringAHoldIsCaught() {
     assertCaught(
         Patch.of(WriteBack.class, "session.run(this::end);", ""),
@@ -162,6 +166,7 @@ class BusyFileTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void releasingABusyLeaseForAStatIsCaught() {
     assertCaught(
         Patch.of(BUSY_LEASE, "return keeps;", "return false;"),

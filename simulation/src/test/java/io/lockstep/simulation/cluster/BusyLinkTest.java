@@ -15,9 +15,11 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Small calls beside the streams of the same mount, whose connections stand still for a while. */
+@Tag("long")
 class BusyLinkTest extends ReadersCase {
   private static final String TABLE = "io.lockstep.replication.members.LaneTable";
   private static final int MIB = 1 << 20;

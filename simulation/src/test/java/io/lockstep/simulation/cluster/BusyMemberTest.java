@@ -216,12 +216,14 @@ class BusyMemberTest {
   }
 
   @Test
+  @Tag("long")
   void reportingABusyMemberIsCaught() {
     mutant("TransactionRunner", "members.sinceBusyNs(routes.get(member))", "callNs")
         .assertCaughtBy(() -> new BusyMemberTest().writeWaitsForABusyMember());
   }
 
   @Test
+  @Tag("long")
   void leavingABusyRelayIsCaught() {
     mutant("Relays", "else if (waitsForOthers(set))", "else if (false)")
         .assertCaughtBy(() -> new BusyMemberTest().relayWaitsForABusyMember());

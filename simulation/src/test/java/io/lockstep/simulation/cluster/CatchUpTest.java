@@ -9,6 +9,7 @@ import io.lockstep.fs.vfs.OpenMode;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -34,6 +35,7 @@ class CatchUpTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void countingTheFirstReadAsHoldingTimeIsCaught() {
     assertCaught(
         Patch.of(HOLDING_TIME, "waitedNs + firstNs +", "waitedNs +"),

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The times of files follow the leader's clock, whatever the other clocks show (P27). */
@@ -91,6 +92,7 @@ class ClusterTimeTest {
   }
 
   @Test
+  @Tag("long")
   void writeDatedBeforeTheCtimeOfItsLeaseIsCaught() {
     Patch.of(ChangeTimes.class, "Math.max(nowNs, beforeNs + 1)", "nowNs")
         .assertCaughtBy(
@@ -98,6 +100,7 @@ class ClusterTimeTest {
   }
 
   @Test
+  @Tag("long")
   void ctimeThatStaysInTheFutureIsCaught() {
     Patch.of(ChangeTimes.class, "level >= FeatureLevel.FOURTH", "false")
         .assertCaughtBy(() -> play(ClusterTimeTest::chmodBringsTheCtimeBackFromTheFuture));
@@ -177,6 +180,7 @@ class ClusterTimeTest {
   }
 
   @Test
+  @Tag("long")
   void changeDatedBeforeAWriteOfItsMountIsCaught() {
     Patch.of("io.lockstep.fs.client.ClusterClock", "shownNs++", "0")
         .assertCaughtBy(() -> play(ClusterTimeTest::chmodMovesTheCtimeThoughItsMountWasAhead));

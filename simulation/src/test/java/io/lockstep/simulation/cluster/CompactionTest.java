@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Daemons put the blocks that snapshots have scattered back in order (I12). */
@@ -62,6 +63,7 @@ class CompactionTest {
   }
 
   @Test
+  @Tag("long")
   void movingOnAFullDiskIsCaught() {
     assertThat(
             Patch.of(
@@ -131,6 +133,7 @@ class CompactionTest {
   }
 
   @Test
+  @Tag("long")
   void movingWithoutReadingBackIsCaught() {
     assertThat(
             Patch.of(GrowingLayer.class, "compare(file, part.getKey(), part.getValue());", "")

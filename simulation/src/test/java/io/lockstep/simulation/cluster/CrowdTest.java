@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -156,12 +157,14 @@ class CrowdTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void keepingAnUnusedLeaseThroughAllNoticesIsCaught() {
     Patch.of("io.lockstep.fs.vfs.DirectoriesInUse", "use.notices++ < NOTICES_MAX", "true")
         .assertCaughtBy(() -> new CrowdTest().theLargestCrowdThatGetsNoticesIsCheapEnough());
   }
 
   @Test
+  @Tag("long")
   void aNoticeForEachHolderAndChangeIsCaught() {
     Patch.of(NameLeases.class, "notices > NOTICES_MAX", "false")
         .assertCaughtBy(() ->

@@ -331,6 +331,7 @@ class DamagedDatabaseTest {
   }
 
   @Test
+  @Tag("long")
   void givingUpWithoutASoundCopyIsCaught() {
     Patch.of("io.lockstep.metadata.catalogue.CopyJudge", "if (damaged &&", "if (false &&")
         .assertCaughtBy(
@@ -338,6 +339,7 @@ class DamagedDatabaseTest {
   }
 
   @Test
+  @Tag("long")
   void endingTheRunOfALastCopyIsCaught() {
     Patch.of(
             "io.lockstep.metadata.sets.TrustTable",
@@ -349,6 +351,7 @@ class DamagedDatabaseTest {
   }
 
   @Test
+  @Tag("long")
   void endingARunThatTheLogStillCountsOnIsCaught() {
     Patch.of("io.lockstep.metadata.server.sets.OldCopies", ": takesWrites(set, daemon)", ": false")
         .assertCaughtBy(
@@ -356,6 +359,7 @@ class DamagedDatabaseTest {
   }
 
   @Test
+  @Tag("long")
   void waitingForABlockedRebuildIsCaught() {
     Patch.of("io.lockstep.metadata.catalogue.CopyJudge", "row.getUnlistable()", "false")
         .assertCaughtBy(
@@ -363,6 +367,7 @@ class DamagedDatabaseTest {
   }
 
   @Test
+  @Tag("long")
   void makingNoRoomIsCaught() {
     Patch.of("io.lockstep.storage.server.replicas.RebuildRoom", "bytes > 0", "false")
         .assertCaughtBy(() -> new DamagedDatabaseTest().diskThatIsOverHalfFullIsRebuilt());

@@ -133,6 +133,7 @@ class DeletedRoomTest {
   @Tag("long")
   @ParameterizedTest
   @MethodSource("mutants")
+  @Tag("long")
   void mutantIsCaught(ScriptedScene.Mutant mutant) {
     mutant.assertCaught();
   }

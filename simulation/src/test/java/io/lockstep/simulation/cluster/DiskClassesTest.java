@@ -21,6 +21,7 @@ import io.lockstep.wire.message.StatFilesystem;
 import io.lockstep.wire.message.VolumeOptions;
 import io.lockstep.wire.message.VolumeRow;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Gives classes to four disks and to volumes of two replicas (P22). */
@@ -96,6 +97,7 @@ class DiskClassesTest {
   }
 
   @Test
+  @Tag("long")
   void newSetsOutsideTheClassAreCaught() {
     Patch.of(
             "io.lockstep.metadata.server.sets.Volumes",

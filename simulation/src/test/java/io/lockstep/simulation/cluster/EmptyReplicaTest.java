@@ -13,6 +13,7 @@ import io.lockstep.wire.message.EnsureReplica;
 import io.lockstep.wire.message.Request;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A replica that was made anew, and has not healed, does not pass for a copy of its set (P30). */
@@ -98,6 +99,7 @@ class EmptyReplicaTest {
   }
 
   @Test
+  @Tag("long")
   void mutantsAreCaught() {
     Patch.of("io.lockstep.storage.server.replicas.StampRecorder", "inStepAt(set) == 0", "true")
         .assertCaughtBy(() -> new EmptyReplicaTest().oldCopyIsAcceptedBeforeIt());

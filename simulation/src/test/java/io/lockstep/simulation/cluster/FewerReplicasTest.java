@@ -74,6 +74,7 @@ class FewerReplicasTest {
   }
 
   @Test
+  @Tag("long")
   void moveWithoutReadingBackIsCaught() {
     assertThat(
             Patch.of(

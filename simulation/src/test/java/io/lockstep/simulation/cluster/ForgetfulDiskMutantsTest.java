@@ -2,10 +2,12 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.ForgetfulDiskTest.Outage;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Each point of P55 is needed by a scene of {@link ForgetfulDiskTest}. */
+@Tag("long")
 class ForgetfulDiskMutantsTest {
   enum Mutant {
     IGNORES_TALLY("wire.DirectoryAges", "|| forgot", ""),

@@ -13,6 +13,7 @@ import io.lockstep.replication.writes.WriteBack;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -124,6 +125,7 @@ class FullVolumeTest extends BehindCase {
 
   @ParameterizedTest
   @MethodSource("mutants")
+  @Tag("long")
   void mutantIsCaught(Mutant mutant) {
     Patch.Question<Consumer<FullVolumeTest>> scene = mutant.scene;
     mutant.patch.assertCaughtBy(() -> {

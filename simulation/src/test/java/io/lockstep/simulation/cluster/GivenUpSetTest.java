@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -109,6 +110,7 @@ class GivenUpSetTest {
   }
 
   @Test
+  @Tag("long")
   void droppingASegmentBeforeItsFirstWriteIsCaught() {
     String caught =
         Patch.of(
@@ -121,6 +123,7 @@ class GivenUpSetTest {
   }
 
   @Test
+  @Tag("long")
   void wrongVerdictsAreCaught() {
     assertThat(
             Patch.of(MissingSets.class, "? fileSet == set", "? true")
@@ -135,6 +138,7 @@ class GivenUpSetTest {
   }
 
   @Test
+  @Tag("long")
   void wrongLaterRestoresAreCaught() {
     for (String forgotten :
         List.of("bounds.put(set, nextInode)", "bounds.put(loss.getSet(), loss.getBelowInode())")) {

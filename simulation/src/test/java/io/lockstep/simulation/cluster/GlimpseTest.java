@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a {@code stat} by name gets the size of a live file from its writer (P43). */
@@ -80,6 +81,7 @@ class GlimpseTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void glimpseOfUncountedBlocksIsCaught() {
     assertCaught(
         Patch.of(
@@ -136,6 +138,7 @@ class GlimpseTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void glimpseOfAnOpenFileIsCaught() {
     assertCaught(
         Patch.of(SIZES, "openTable.mayBeOpen(session, file.getInode())", "false"),
@@ -144,6 +147,7 @@ class GlimpseTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void glimpseForAllWhoWaitIsCaught() {
     assertCaught(
         Patch.of(
@@ -155,6 +159,7 @@ class GlimpseTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void outdatedGlimpseIsCaught() {
     assertCaught(
         Patch.of(SIZES, "!file.equals(glimpse.getStored())", "false"),
@@ -175,6 +180,7 @@ class GlimpseTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void answerOfAnyTermIsCaught() {
     assertCaught(
         Patch.of(

@@ -18,6 +18,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -80,6 +81,7 @@ class HandoverScenesTest extends BehindCase {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void mutantIsCaught(Mutant mutant) {
     mutant.patch.assertCaughtBy(() -> {
       HandoverScenesTest test = new HandoverScenesTest();

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A heal neither visits nor remembers the files that programs create meanwhile (P9, P10). */
@@ -104,6 +105,7 @@ class HealBesideWritersTest {
   }
 
   @Test
+  @Tag("long")
   void sweepWithoutAnEndIsCaught() {
     assertThat(
             Patch.of(Healer.class, "highest.size() > sources.size()", "false")
@@ -125,6 +127,7 @@ class HealBesideWritersTest {
   }
 
   @Test
+  @Tag("long")
   void healingSmallFilesOneByOneIsCaught() {
     assertThat(
             Patch.of(HealScheduler.class, "WAVES_MAX / Math.max(1, shares.size())", "0")
@@ -164,6 +167,7 @@ class HealBesideWritersTest {
   }
 
   @Test
+  @Tag("long")
   void forgettingTheWritesOfAClaimedObjectIsCaught() {
     assertThat(
             Patch.of(ItemOperation.class, "!replica.healClaims.holds(object.key().inode())", "true")

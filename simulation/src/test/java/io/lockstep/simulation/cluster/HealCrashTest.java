@@ -15,6 +15,7 @@ import java.util.HexFormat;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * the first try, a second open must change nothing, and the heal must then end with every byte on
  * every member, durably.
  */
+@Tag("long")
 class HealCrashTest {
   /** A seed decides the order of events, and what a cut leaves. 0 = a sample of one seed's cuts. */
   private static final int SEEDS = Integer.getInteger("heal.seeds", 0);

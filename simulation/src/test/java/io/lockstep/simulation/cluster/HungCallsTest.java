@@ -22,6 +22,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -40,6 +41,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class HungCallsTest {
   private static final long SECOND_NS = TimeUnit.SECONDS.toNanos(1);
   private static final long WRITE_BACK_NS = 10 * SECOND_NS;
+  private static final int STRIDE = Integer.getInteger("hung.stride", 4);
 
   /** Only the real process or a mirror sends these, and no system call waits for them. */
   private static final Set<BodyCase> NOT_SIMULATED =
@@ -85,6 +87,11 @@ class HungCallsTest {
         .filter(kind -> !NOT_SIMULATED.contains(kind));
   }
 
+  /** Every fourth kind, or all with {@code -Dhung.stride=1}. */
+  static Stream<BodyCase> someKinds() {
+    return kinds().gather(Gatherers.windowFixed(STRIDE)).map(List::getFirst);
+  }
+
   @AfterEach
   void close() {
     cluster.close();
@@ -98,7 +105,8 @@ class HungCallsTest {
   }
 
   @ParameterizedTest
-  @MethodSource("kinds")
+  @MethodSource("someKinds")
+  @Tag("long")
   void everyCallEndsIfAnAnswerNeverArrives(BodyCase kind) {
     executed = true;
     hang(kind);

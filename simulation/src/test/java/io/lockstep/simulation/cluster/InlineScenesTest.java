@@ -14,6 +14,7 @@ import io.lockstep.wire.message.ListObjects;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -37,6 +38,7 @@ class InlineScenesTest {
   }
 
   @Test
+  @Tag("long")
   void trustingAFailedDraftIsCaught() {
     Patch.of("io.lockstep.storage.server.disk.InlinePolicy", "onSyncFailed(e)", "onSynced(draft)")
         .assertCaughtBy(() -> new InlineScenesTest().rowOutlivesAFailedSyncOfItsDraft());
@@ -71,6 +73,7 @@ class InlineScenesTest {
   }
 
   @Test
+  @Tag("long")
   void keepingTheRowOfARestoredFileIsCaught() {
     Patch.of("io.lockstep.storage.store.ObjectBacking", "removeMap(); removeRow();", "removeMap();")
         .assertCaughtBy(
@@ -136,6 +139,7 @@ class InlineScenesTest {
   }
 
   @Test
+  @Tag("long")
   void blamingMembersForARowThatNoneHasIsCaught() {
     Patch.of(
             "io.lockstep.storage.server.objects.ObjectReset",
@@ -165,12 +169,14 @@ class InlineScenesTest {
 
   @ParameterizedTest
   @CsvSource({"Read,&& stored,&& false", "QuickRead,|| mayBeLost,|| false"})
+  @Tag("long")
   void readingZerosForAForgottenRowIsCaught(String reader, String check, String none) {
     Patch.of("io.lockstep.replication.reads." + reader, check, none)
         .assertCaughtBy(() -> new InlineScenesTest().forgottenRowIsNoHole());
   }
 
   @Test
+  @Tag("long")
   void sealingADamagedRowIsCaught() {
     Patch.of(
             "io.lockstep.storage.server.objects.ObjectReset",
@@ -182,6 +188,7 @@ class InlineScenesTest {
   }
 
   @Test
+  @Tag("long")
   void takingADamagedRowForAbsentIsCaught() {
     Patch.of(
             "io.lockstep.storage.store.InlineRows",
@@ -208,6 +215,7 @@ class InlineScenesTest {
   }
 
   @Test
+  @Tag("long")
   void listingOnlyFilesIsCaught() {
     Patch.of("io.lockstep.storage.server.objects.Listings", "inline.stat(key)", "null")
         .assertCaughtBy(() -> new InlineScenesTest().listingHasTheSizeOfARow());
@@ -239,6 +247,7 @@ class InlineScenesTest {
   }
 
   @Test
+  @Tag("long")
   void birthOnAHealingMemberIsCaught() {
     Patch.of(
             "io.lockstep.storage.server.objects.ChangeOperation",

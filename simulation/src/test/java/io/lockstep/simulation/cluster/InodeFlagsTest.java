@@ -15,6 +15,7 @@ import io.lockstep.wire.posix.InodeFlags;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -93,6 +94,7 @@ class InodeFlagsTest {
   }
 
   @Test
+  @Tag("long")
   void refusalOfEarlierStoresIsCaught() {
     Patch.of("io.lockstep.replication.segments.HeldFlags", "stores.onProtected();", "")
         .assertCaughtBy(() ->
@@ -142,6 +144,7 @@ class InodeFlagsTest {
   }
 
   @Test
+  @Tag("long")
   void leaseWithoutFlagsIsCaught() {
     Patch.of("io.lockstep.replication.segments.FileParts", "flags.take(attributes);", "")
         .assertCaughtBy(
@@ -150,6 +153,7 @@ class InodeFlagsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"allowRemoval(InodeFlags.of(removed))", "allowGrowth()"})
+  @Tag("long")
   void delegationThatIgnoresFlagsIsCaught(String rule) {
     Patch.of("io.lockstep.fs.vfs.WriteBehind", "InodeFlags.of(parent)." + rule, "true")
         .assertCaughtBy(() -> new InodeFlagsTest().mountWithADelegationRefusesWhatTheMasterWould());

@@ -4,6 +4,7 @@ import io.lockstep.core.FeatureLevel;
 import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.FieldSource;
@@ -93,6 +94,7 @@ class LateWorkTest {
 
   @ParameterizedTest
   @FieldSource("MUTANTS")
+  @Tag("long")
   void mutantIsCaught(Mutant mutant) {
     mutant.assertCaught();
   }

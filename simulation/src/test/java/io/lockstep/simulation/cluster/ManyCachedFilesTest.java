@@ -7,9 +7,11 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.replication.leases.IdleLease;
 import io.lockstep.wire.message.Request.BodyCase;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A data set of small files stays cached as far as the heaps allow (P20). */
+@Tag("long")
 class ManyCachedFilesTest extends ReadersCase {
   private static final int FILES = 12_000;
 

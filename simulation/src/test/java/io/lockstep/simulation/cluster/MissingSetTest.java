@@ -8,6 +8,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.catalogue.MissingSets;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A large file grows into a set that is newer than the backup, and away at the restore (P31). */
@@ -43,6 +44,7 @@ class MissingSetTest {
   }
 
   @Test
+  @Tag("long")
   void ignoringTheSetIsCaught() {
     Patch.of(MissingSets.class, "return missing;", "return new TreeSet<>();")
         .assertCaughtBy(() -> new MissingSetTest().fileFailsUntilTheSetIsBack());

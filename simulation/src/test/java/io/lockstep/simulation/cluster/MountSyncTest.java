@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.patch.Patch;
 import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An fsync of the mount's root makes all its writes durable, and reports a loss once. */
@@ -108,6 +109,7 @@ class MountSyncTest {
   }
 
   @Test
+  @Tag("long")
   void skippingSentWritesIsCaught() {
     Patch.of(
             "io.lockstep.replication.writes.WrittenFiles",
@@ -117,6 +119,7 @@ class MountSyncTest {
   }
 
   @Test
+  @Tag("long")
   void forgettingAnUnsyncedFileIsCaught() {
     Patch.of(
             "io.lockstep.replication.client.FileTable",
@@ -126,6 +129,7 @@ class MountSyncTest {
   }
 
   @Test
+  @Tag("long")
   void failingForEverIsCaught() {
     Patch.of("io.lockstep.fs.vfs.MountSync", "losses > known", "losses > 0")
         .assertCaughtBy(() -> new MountSyncTest().lossOfAClosedFileIsReportedOnce());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.replication.members.Transactions;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A writer whose link loses large frames leaves its file to the other mounts (P33). */
@@ -40,6 +41,7 @@ class NarrowWriterTest {
   }
 
   @Test
+  @Tag("long")
   void probingWithASmallRequestIsCaught() {
     assertThat(
             Patch.of(Transactions.class, ".setPadding(LinkPadding.FRAME)", "")

@@ -2,6 +2,7 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.patch.Patch;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -9,6 +10,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Each rule about old copies of a daemon's directory (P30) is needed by a scene of {@link
  * OldDiskTest}.
  */
+@Tag("long")
 class OldDiskMutantsTest {
   enum Mutant {
     IGNORES_STAMP("wire.DirectoryAges", "own.getStamp() < remembered.getStamp()", "false"),

@@ -13,6 +13,7 @@ import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An old copy takes no order for a new replica that was meant for the true directory (P30). */
@@ -45,6 +46,7 @@ class OldDiskNewSetTest {
   }
 
   @Test
+  @Tag("long")
   void takingTheOrderIsCaught() {
     Patch.of(
             "io.lockstep.storage.server.ReplicaOrders",

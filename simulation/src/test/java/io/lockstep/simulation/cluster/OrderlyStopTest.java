@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.disk.SimDisk;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A set whose members have stopped in order loses nothing, and no other set says so (P3). */
@@ -85,6 +86,7 @@ class OrderlyStopTest {
   }
 
   @Test
+  @Tag("long")
   void takingARefusalForAFailureIsCaught() {
     Patch.of(
             "io.lockstep.replication.members.TransactionRunner",
@@ -193,18 +195,21 @@ class OrderlyStopTest {
   }
 
   @Test
+  @Tag("long")
   void stopWithoutASyncIsCaught() {
     Patch.of("io.lockstep.storage.server.disk.ObjectSyncs", "durable &= tryLastSync(object);", "")
         .assertCaughtBy(() -> new OrderlyStopTest().writeSurvivesOnTheOnlyReplica());
   }
 
   @Test
+  @Tag("long")
   void ignoringTheLastSyncIsCaught() {
     Patch.of("io.lockstep.storage.server.StorageDaemon", "durable && registered", "registered")
         .assertCaughtBy(() -> new OrderlyStopTest().failedLastSyncIsALoss());
   }
 
   @Test
+  @Tag("long")
   void ignoringASyncUnderWayIsCaught() {
     Patch.of(
             "io.lockstep.storage.server.disk.ObjectSyncs",
@@ -214,12 +219,14 @@ class OrderlyStopTest {
   }
 
   @Test
+  @Tag("long")
   void believingAnUnregisteredRunIsCaught() {
     Patch.of("io.lockstep.storage.server.StorageDaemon", "durable && registered", "durable")
         .assertCaughtBy(() -> new OrderlyStopTest().oldCopyDoesNotSpeakForTheTrueRun());
   }
 
   @Test
+  @Tag("long")
   void believingAnotherRunIsCaught() {
     Patch.of(
             "io.lockstep.metadata.server.sets.Daemons",
@@ -229,6 +236,7 @@ class OrderlyStopTest {
   }
 
   @Test
+  @Tag("long")
   void believingOneMemberIsCaught() {
     Patch.of(
             "io.lockstep.metadata.sets.ReplicaSetController",
@@ -238,6 +246,7 @@ class OrderlyStopTest {
   }
 
   @Test
+  @Tag("long")
   void forgettingALossIsCaught() {
     Patch.of(
             "io.lockstep.metadata.sets.ReplicaSetController",

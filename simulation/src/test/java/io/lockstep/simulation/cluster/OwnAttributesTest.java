@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What a writer's own mount shows while size and times change hands (P29). */
@@ -98,6 +99,7 @@ class OwnAttributesTest {
   }
 
   @Test
+  @Tag("long")
   void keepingAnswersThatAreUnderWayIsCaught() {
     Patch.of("io.lockstep.fs.vfs.InodeAttributes", "changedHands.test(answer.getInode())", "false")
         .assertCaughtBy(
@@ -124,6 +126,7 @@ class OwnAttributesTest {
   }
 
   @Test
+  @Tag("long")
   void believingTheMasterBeforeLockdKnowsOfTheEndIsCaught() {
     Patch.of(OWNER, "handBack(Owner.NOBODY);", "handBack(Owner.MASTER);")
         .assertCaughtBy(
@@ -146,6 +149,7 @@ class OwnAttributesTest {
   }
 
   @Test
+  @Tag("long")
   void trustingALostLeaseIsCaught() {
     Patch.of(OWNER, "&& !token.isOlderThan(Convert.token(answer.getSizeToken()))", "")
         .assertCaughtBy(
@@ -199,6 +203,7 @@ class OwnAttributesTest {
   }
 
   @Test
+  @Tag("long")
   void changeThatIsNotAnnouncedIsCaught() {
     Patch.of("io.lockstep.replication.buffer.AnnouncingLock", "listener.run();", "")
         .assertCaughtBy(() -> new OwnAttributesTest().kernelDropsLentAttributesAtAnyChange());

@@ -154,12 +154,14 @@ class PassingErrorTest {
   }
 
   @Test
+  @Tag("long")
   void waitingForARestartIsCaught() {
     Patch.of("io.lockstep.metadata.server.sets.MasterSettler", "reopen(config);", "")
         .assertCaughtBy(() -> new PassingErrorTest().fileOutlivesASyncThatFailsOnAllMembers(3));
   }
 
   @Test
+  @Tag("long")
   void reopeningThatTellsOfNoLossIsCaught() {
     Patch.of(
             "io.lockstep.metadata.sets.ReplicaSetController",
@@ -169,6 +171,7 @@ class PassingErrorTest {
   }
 
   @Test
+  @Tag("long")
   void notNamingAStoppedObjectIsCaught() {
     Patch.of("io.lockstep.storage.store.ObjectTable", "counters.stopped.add(key);", "")
         .assertCaughtBy(
@@ -176,6 +179,7 @@ class PassingErrorTest {
   }
 
   @Test
+  @Tag("long")
   void reopeningForACopyWithoutUnsyncedWritesIsCaught() {
     Patch.of("io.lockstep.storage.store.RepairState", "dirty ? changedEpoch", "true ? changedEpoch")
         .assertCaughtBy(

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -115,6 +116,7 @@ class QueuedCallsTest {
         "members.Members|Math.min(queueNs,|Math.min(0,",
         "reads.QuickRead|!waits &&|true &&"
       })
+  @Tag("long")
   void impatienceIsCaught(String type, String rule, String mutant) {
     Patch.of("io.lockstep.replication." + type, rule, mutant)
         .assertCaughtBy(() -> new QueuedCallsTest().eachCallCrossesTheLinkOnce());

@@ -13,6 +13,7 @@ import io.lockstep.wire.message.VolumeOptions;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests what a quota grants to two mounts. One file fits, and two do not. */
@@ -107,6 +108,7 @@ class QuotaRoomTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void refusingBeforeTheMasterHasAllSizesIsCaught() {
     assertBreaks(
         Patch.of(
@@ -118,6 +120,7 @@ class QuotaRoomTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void keepingQuietAboutClosedFilesIsCaught() {
     assertBreaks(
         Patch.of(
@@ -137,6 +140,7 @@ class QuotaRoomTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void keepingQuietAboutDeletedOpenFilesIsCaught() {
     assertBreaks(
         Patch.of("io.lockstep.fs.vfs.NameChanges", "onUnlinked.accept(removed.getInode());", ""),

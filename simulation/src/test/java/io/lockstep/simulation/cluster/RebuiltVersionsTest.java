@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.storage.heal.Healer;
 import io.lockstep.storage.server.objects.SharedListing;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A heal reads and stores once what versions and clones of an image share (P40, P41). */
@@ -78,6 +79,7 @@ class RebuiltVersionsTest {
   }
 
   @Test
+  @Tag("long")
   void healingAnImageAndItsCloneAtOnceIsCaught() {
     assertThat(
             Patch.of(Healer.class, "busyKin.add(item.kin);", "")
@@ -103,6 +105,7 @@ class RebuiltVersionsTest {
   }
 
   @Test
+  @Tag("long")
   void trustingTheFirstAnswerIsCaught() {
     assertThat(
             Patch.of(REUSING, "still.and(", "still.or(")
@@ -133,6 +136,7 @@ class RebuiltVersionsTest {
   }
 
   @Test
+  @Tag("long")
   void ignoringThePendingMarkOfADonorIsCaught() {
     assertThat(
             Patch.of(SharedListing.class, "!isMissed(relative, marks)", "true")
@@ -162,6 +166,7 @@ class RebuiltVersionsTest {
   }
 
   @Test
+  @Tag("long")
   void trustingEveryDonorIsCaught() {
     assertThat(
             Patch.of(REUSING, "trusted ?", "true ?")
@@ -275,6 +280,7 @@ class RebuiltVersionsTest {
   }
 
   @Test
+  @Tag("long")
   void takingMarksAfterTheReportIsCaught() {
     assertThat(
             Patch.of(Healer.class, "return !reported;", "return true;")

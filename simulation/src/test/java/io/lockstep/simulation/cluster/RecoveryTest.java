@@ -11,6 +11,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.storage.heal.HealRules;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests what settling and healing cost, and whom they hold up. */
@@ -177,6 +178,7 @@ class RecoveryTest {
   }
 
   @Test
+  @Tag("long")
   void grantingWhatIsNotSettledIsCaught() {
     Patch mutant =
         Patch.of(

@@ -15,11 +15,13 @@ import io.lockstep.storage.marks.MarkedRegions;
 import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.storage.marks.Regions;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * One scenario for each rule of I13. Production ends with equal copies, and the mutant does not.
  */
+@Tag("long")
 class RegionMutantsTest {
   private static void assertCaught(Variants mutant, Consumer<ImageCase> scenario) {
     assertCaught(Variants.production(), mutant, scenario);

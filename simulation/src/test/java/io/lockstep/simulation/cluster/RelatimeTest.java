@@ -106,6 +106,7 @@ class RelatimeTest {
   }
 
   @Test
+  @Tag("long")
   void snapshotThatKeepsRowsForReadsIsCaught() {
     Patch.of("io.lockstep.metadata.catalogue.MasterState", "onlyReads ? state", "false ? state")
         .assertCaughtBy(() -> new RelatimeTest().snapshotKeepsNoRowForARead());

@@ -22,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests I14: a copy whose sync has failed keeps its bytes, and they mend other copies. */
@@ -61,6 +62,7 @@ class RepairInPlaceTest {
   }
 
   @Test
+  @Tag("long")
   void sealOfADamagedRowThatWaitsForAWholeCopyIsCaught() {
     assertThat(
             Patch.of(OtherCopies.class, "replica.view().isReader()", "false")

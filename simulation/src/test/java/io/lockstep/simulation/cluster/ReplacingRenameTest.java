@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -96,6 +97,7 @@ class ReplacingRenameTest extends BehindCase {
   }
 
   @Test
+  @Tag("long")
   void renameThatIgnoresALossIsCaught() {
     Patch.of(ImplicitSyncs.class, "if (loss != null) {", "if (false) {")
         .assertCaughtBy(

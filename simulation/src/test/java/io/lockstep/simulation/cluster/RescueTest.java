@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import io.lockstep.simulation.cluster.ScriptedScene.Mutant;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.FieldSource;
@@ -79,6 +80,7 @@ class RescueTest {
 
   @ParameterizedTest
   @FieldSource("MUTANTS")
+  @Tag("long")
   void mutantIsCaught(Mutant mutant) {
     mutant.assertCaught();
   }

@@ -9,6 +9,7 @@ import io.lockstep.wire.message.ListVolumes;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -37,6 +38,7 @@ class RestoredBlocksTest {
   }
 
   @Test
+  @Tag("long")
   void sizeWithoutBlocksIsCaught() {
     assertThat(
             Patch.of("io.lockstep.metadata.server.sets.RestoredObjects", "blocks.add(object);", "")

@@ -7,6 +7,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.Vfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A mount looks at a restored volume before its daemon is back. */
@@ -28,6 +29,7 @@ class RestoredCachesTest {
   }
 
   @Test
+  @Tag("long")
   void comparisonWithoutARecallIsCaught() {
     Patch.of("io.lockstep.metadata.server.sets.RestoredObjects", "recallNames(adopt);", "")
         .assertCaughtBy(() -> new RestoredCachesTest().mountSeesWhatIsFoundLater());

@@ -29,6 +29,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -83,6 +84,7 @@ class RestoredNamesTest {
           CUT; RestoredObjects; new GoneObjects(namespace, secondPass); new GoneObjects(namespace, true)
           HEAD_STAYS; GoneObjects; offset >= file.getSize(); true
           """)
+  @Tag("long")
   void mutantIsCaught(Scene scene, String type, String right, String wrong) {
     Patch.of("io.lockstep.metadata.server.sets." + type, right, wrong)
         .assertCaughtBy(() -> new RestoredNamesTest().passes(scene));

@@ -10,6 +10,7 @@ import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.metadata.catalogue.Restoring;
 import io.lockstep.wire.message.Caller;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A backup of the metadata has a file without a name. */
@@ -17,6 +18,7 @@ class RestoredOrphansTest {
   private static final Caller ROOT = Caller.getDefaultInstance();
 
   @Test
+  @Tag("long")
   void deletingItIsCaught() {
     Patch.of(Restoring.class, "rescueTemporaryFiles(state, namespace);", "")
         .assertCaughtBy(

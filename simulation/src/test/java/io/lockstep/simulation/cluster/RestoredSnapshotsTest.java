@@ -22,6 +22,7 @@ import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -71,6 +72,7 @@ class RestoredSnapshotsTest {
           BEHIND; catalogue.SnapshotSurvival; otherHistory || isBehind(set, snapshot); otherHistory
           BEHIND; catalogue.SnapshotSurvival; otherHistory || isBehind; isBehind
           """)
+  @Tag("long")
   void mutantIsCaught(Scene scene, String type, String right, String wrong) {
     Patch.of("io.lockstep.metadata." + type, right, wrong)
         .assertCaughtBy(() -> new RestoredSnapshotsTest().passes(scene));

@@ -8,6 +8,7 @@ import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.Request;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -213,6 +214,7 @@ class ReturnTest {
 
   @ParameterizedTest
   @FieldSource("MUTANTS")
+  @Tag("long")
   void mutantIsCaught(Mutant mutant) {
     mutant.assertCaught();
   }

@@ -12,6 +12,7 @@ import io.lockstep.wire.message.CreateVolume;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.ScrubRow;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A scrub costs what the disk holds, and no move waits for a routine one. */
@@ -55,6 +56,7 @@ class ScrubCostTest {
   }
 
   @Test
+  @Tag("long")
   void trustInADamagedRelativeIsCaught() {
     assertThat(
             Patch.of(Scrubber.class, "!reading.isSound()", "false")

@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -49,6 +50,7 @@ class SegmentRacesTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void productionIsRightWhereTheMutantIsNot(SegmentMutant mutant) {
     for (SmallFiles small : SmallFiles.values()) {
       run(small.applyTo(variants(mutant)), () -> scene(mutant));

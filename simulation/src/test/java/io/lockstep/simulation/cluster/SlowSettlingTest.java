@@ -6,6 +6,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.server.sets.MasterSettler;
 import io.lockstep.storage.server.repair.Settlings;
 import io.lockstep.wire.message.Request;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A member reports each second how much settling is left, and the master then asks again (P1). */
@@ -60,6 +61,7 @@ class SlowSettlingTest {
   }
 
   @Test
+  @Tag("long")
   void twoSourcesUnderOneTokenAreCaught() {
     assertThat(
             Patch.of(MasterSettler.class, "member.id() == source", "true")
@@ -69,6 +71,7 @@ class SlowSettlingTest {
   }
 
   @Test
+  @Tag("long")
   void forgettingItsResultIsCaught() {
     assertThat(
             Patch.of(Settlings.class, "untold.put(object, ended);", "")

@@ -27,6 +27,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -73,6 +74,7 @@ class SmallCopiesTest {
   }
 
   @Test
+  @Tag("long")
   void copyingIntoAnObjectWithARecordIsCaught() {
     Patch.of(BEGIN, "object().marks().equals(ObjectMarks.NONE)", "true")
         .assertCaughtBy(() -> new SmallCopiesTest().lateRepeatCopiesNothing(SmallFiles.IN_ROWS));
@@ -96,6 +98,7 @@ class SmallCopiesTest {
   }
 
   @Test
+  @Tag("long")
   void answeringBeforeTheDatabaseIsSyncedIsCaught() {
     Patch.of("io.lockstep.storage.server.repair.SmallCopyRunner", "context.db().sync();", "")
         .assertCaughtBy(
@@ -114,6 +117,7 @@ class SmallCopiesTest {
   }
 
   @Test
+  @Tag("long")
   void leavingNoPendingMarkIsCaught() {
     Patch.of(BEGIN, "null, absent,", "null, Set.of(),")
         .assertCaughtBy(() -> new SmallCopiesTest().absentMemberGetsTheCopyWhenItHeals());
@@ -143,6 +147,7 @@ class SmallCopiesTest {
   }
 
   @Test
+  @Tag("long")
   void overlookingAFailedCopyIsCaught() {
     Patch.of(MASTER, "failed.add(failure.getInode());", "")
         .assertCaughtBy(() -> new SmallCopiesTest().memberWithADamagedSourceCopiesFromAnother());
@@ -161,6 +166,7 @@ class SmallCopiesTest {
   }
 
   @Test
+  @Tag("long")
   void overlookingAFailedCallIsCaught() {
     Patch.of(MASTER, "!Replies.isOk(reply) || !reply.hasSyncObjects()", "false")
         .assertCaughtBy(() -> new SmallCopiesTest().stepsReplaceACallThatIsLate());
@@ -207,6 +213,7 @@ class SmallCopiesTest {
   }
 
   @Test
+  @Tag("long")
   void cloningDoubtedBlocksIsCaught() {
     for (Patch bug :
         List.of(

@@ -34,6 +34,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -46,6 +47,7 @@ class SnapshotChangesTest {
   private static final String CLIENT = "fs.snapshots.SnapshotChanges";
 
   @Test
+  @Tag("long")
   void rangesAndDigestsAgreeWithReading() {
     int first = Integer.getInteger("seed", 0);
     for (int seed = first; seed < first + Integer.getInteger("seeds", 3); seed++) {
@@ -201,6 +203,7 @@ class SnapshotChangesTest {
 
   @ParameterizedTest
   @MethodSource("mutants")
+  @Tag("long")
   void mutantIsCaught(ScriptedScene.Mutant mutant) {
     mutant.assertCaught();
   }

@@ -18,6 +18,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A mount and a member have both missed that this member is out of step (P16). */
@@ -28,6 +29,7 @@ class StaleSnapshotReaderTest {
   }
 
   @Test
+  @Tag("long")
   void readerThatIgnoresTheEpochIsCaught() {
     assertThatThrownBy(() ->
             Patch.of("io.lockstep.fs.snapshots.SnapshotFile", "wasCurrent.test(now.epoch) &&", "")

@@ -162,6 +162,7 @@ class SuspendedWritesTest {
 
   @ParameterizedTest
   @FieldSource("MUTANTS")
+  @Tag("long")
   void mutantIsCaught(Mutant mutant) {
     mutant.assertCaught();
   }

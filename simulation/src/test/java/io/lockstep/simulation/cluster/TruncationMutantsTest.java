@@ -2,10 +2,12 @@ package io.lockstep.simulation.cluster;
 
 import io.lockstep.core.patch.Patch;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Each rule of cuts (P26) is needed by a scene of {@link SegmentTruncationsTest}. */
+@Tag("long")
 class TruncationMutantsTest {
   enum Mutant {
     NEVER_CUTS("replication.segments.Reshape", "earlier < SegmentTruncations.MAX", "false"),

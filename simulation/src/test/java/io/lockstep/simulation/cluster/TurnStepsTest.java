@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -96,11 +97,13 @@ class TurnStepsTest extends SharingCase {
 
   @ParameterizedTest
   @MethodSource("slowerAppends")
+  @Tag("long")
   void slowerAppendIsCaught(Patch mutant) {
     assertCaught(mutant, TurnStepsTest::new, test -> test.append(0.2, 7));
   }
 
   @Test
+  @Tag("long")
   void leavingTheSyncToTheNextWriterIsCaught() {
     assertCaught(
         Patch.of(FileWrites.class, "buffer.receivedSize() != grantedSize", "false"),
@@ -109,6 +112,7 @@ class TurnStepsTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void releasingTheDirectoryForEachWriterIsCaught() {
     assertCaught(
         Patch.of("io.lockstep.fs.vfs.DirectoriesInUse", "(changed.getOnlyWriter() &&", "(false &&"),
@@ -127,11 +131,13 @@ class TurnStepsTest extends SharingCase {
 
   @ParameterizedTest
   @MethodSource("slowerSessions")
+  @Tag("long")
   void slowerSessionIsCaught(Patch mutant) {
     assertCaught(mutant, TurnStepsTest::new, test -> test.phpSession(0.2, 12));
   }
 
   @Test
+  @Tag("long")
   void holdingALockedFileIsCaught() {
     assertCaught(
         Patch.of(BUSY_LEASE, "locked = true;", ""),
@@ -140,6 +146,7 @@ class TurnStepsTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void holdingInVainEachTimeIsCaught() {
     assertCaught(
         Patch.of(HOLDING_TIME, "soon && skips == 0", "soon"),
@@ -148,6 +155,7 @@ class TurnStepsTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void cachingTheSizeOfAHeldFileIsCaught() {
     assertCaught(
         Patch.of(

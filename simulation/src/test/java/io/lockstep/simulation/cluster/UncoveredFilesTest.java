@@ -11,6 +11,7 @@ import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -62,6 +63,7 @@ class UncoveredFilesTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void mountThatKeepsTheFileIsCaught() {
     Patch.of("io.lockstep.fs.vfs.NameChanges", "uncover(request);", "")
         .assertCaughtBy(
@@ -69,6 +71,7 @@ class UncoveredFilesTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void changeThatOvertakesTheNoticeIsCaught() {
     Patch.of("io.lockstep.lockd.lease.NameLeases", "all.addAll(earlier.directories);", "")
         .assertCaughtBy(

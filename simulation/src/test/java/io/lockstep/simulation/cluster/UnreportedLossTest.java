@@ -19,6 +19,7 @@ import io.lockstep.replication.pages.KernelCache;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Durability;
 import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** No fsync succeeds while the mount knows of a loss that no fsync has reported (P45). */
@@ -252,12 +253,14 @@ class UnreportedLossTest {
   }
 
   @Test
+  @Tag("long")
   void earlyReportThatCountsForFsyncIsCaught() {
     Patch.of(CONTENT, "descriptor.takeLossAtFsync(", "descriptor.takeLoss(")
         .assertCaughtBy(() -> new UnreportedLossTest().earlyReportsLeaveTheLossToFsync());
   }
 
   @Test
+  @Tag("long")
   void descriptorThatOwesNoEarlierLossIsCaught() {
     Patch.of(CONTENT, "descriptor.oweEarlierLoss();", "")
         .assertCaughtBy(
@@ -265,24 +268,28 @@ class UnreportedLossTest {
   }
 
   @Test
+  @Tag("long")
   void ownSyncThatReportsIsCaught() {
     Patch.of(CONTENT, "descriptor.owesLoss(", "descriptor.takeLossAtFsync(")
         .assertCaughtBy(() -> new UnreportedLossTest().syncsOfTheWholeMountAreNoReport());
   }
 
   @Test
+  @Tag("long")
   void forgettingLostStoresIsCaught() {
     Patch.of(KernelCaches.class, "vfs.files().get(write.handle()).content().onStoresLost();", "")
         .assertCaughtBy(() -> new UnreportedLossTest().failedWriteBackOfAMappingIsALoss());
   }
 
   @Test
+  @Tag("long")
   void repeatedSyncOfADirectWriterThatSucceedsIsCaught() {
     Patch.of(KernelCaches.class, "vfs.files().get(handle).hasLostDirectWrites()", "false")
         .assertCaughtBy(() -> new UnreportedLossTest().directWriterMustOpenTheFileAgain());
   }
 
   @Test
+  @Tag("long")
   void servingOldBytesIsCaught() {
     Patch.of(LOCK_OUT, "if (isLockedOut(file)) {", "if (false) {")
         .assertCaughtBy(
@@ -290,6 +297,7 @@ class UnreportedLossTest {
   }
 
   @Test
+  @Tag("long")
   void trustingRewrittenPagesIsCaught() {
     Patch.of(LOCK_OUT, "sizeBytes % SECTOR_BYTES != 0", "true")
         .assertCaughtBy(() ->
@@ -298,6 +306,7 @@ class UnreportedLossTest {
   }
 
   @Test
+  @Tag("long")
   void servingTheOldSizeIsCaught() {
     Patch.of(LOCK_OUT, "sizeBytes < record.sizeBytes()", "false")
         .assertCaughtBy(() -> new UnreportedLossTest().sizeIsRefusedOnlyIfItHasShrunk());

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiConsumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -105,6 +106,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void servingWithoutAVoteIsCaught() {
     assertCaught(
         Patch.of(RunningVotes.class, "view.others().isEmpty()", "true"),
@@ -135,6 +137,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void keepingAnUnreadableEndIsCaught() {
     assertCaught(
         Patch.of(VOTE, "elected.limit() < length", "false")
@@ -145,6 +148,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void choosingTheLostSourceAgainIsCaught() {
     Patch.of(
             "io.lockstep.metadata.server.sets.ObjectSettling",
@@ -173,6 +177,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void shrinkingAMendedBlockLastIsCaught() {
     assertCaught(
         Patch.of(
@@ -183,6 +188,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void ignoringTheChecksumIsCaught() {
     assertCaught(
         Patch.of(Ballot.class, "each.proven >= end", "false"),
@@ -230,6 +236,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void servingAgainstALongerCopyIsCaught() {
     assertCaught(
         Patch.of(VOTE, "others.size() == 1", "false"),
@@ -337,6 +344,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void scrubbingOnlyClearedCopiesIsCaught() {
     assertCaught(
         Patch.of("io.lockstep.storage.server.repair.ObjectScrub", "&& object.exists()", "&& false"),
@@ -344,6 +352,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void wrongQuorumsAreCaught() {
     assertCaught(
         Patch.of(BlockQuorum.class, ">= quorum", "> quorum"),
@@ -436,6 +445,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void sourceThatGoesOnAfterAFailedVoteIsCaught() {
     assertCaught(
         Patch.of(
@@ -450,6 +460,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void learningChecksumsAfterTheVoteIsCaught() {
     assertCaught(
         Patch.of(VOTE, "new UnverifiedBlocks(object).learn(range, sums);", ""),
@@ -457,6 +468,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void readingBeforeTheVoteIsCaught() {
     assertCaught(
         Patch.of(
@@ -467,6 +479,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void readingAtOnceBeforeTheVoteIsCaught() {
     assertCaught(
         Patch.of(
@@ -488,6 +501,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void votingAtAnyLengthIsCaught() {
     assertCaught(
         Patch.of(
@@ -528,6 +542,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void changingAnUnsealedCopyIsCaught() {
     assertCaught(
         Patch.of(VOTE, "!isSealed(object, cast.values())", "false"),

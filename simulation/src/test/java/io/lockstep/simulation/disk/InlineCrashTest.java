@@ -7,6 +7,7 @@ import io.lockstep.simulation.disk.InlineCase.Step;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -65,6 +66,7 @@ class InlineCrashTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void plantedBugIsCaught(Bug bug) {
     Patch patch = Patch.of("io.lockstep.storage.store." + bug.type, bug.piece, bug.replacement);
     String failure =

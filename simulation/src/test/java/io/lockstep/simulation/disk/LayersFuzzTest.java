@@ -8,6 +8,7 @@ import io.lockstep.storage.files.BufferPool;
 import io.lockstep.storage.rows.LayerRules;
 import java.io.IOException;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -44,6 +45,7 @@ class LayersFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void crashAfterEachOperationOfTheDiskLosesNothingThatWasSynced() {
     int crashes = 0;
     for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
@@ -76,6 +78,7 @@ class LayersFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void everyMutantIsKilled() {
     for (Mutant mutant : mutants()) {
       assertThatThrownBy(

@@ -11,6 +11,7 @@ import io.lockstep.storage.store.LayerSweep;
 import io.lockstep.storage.store.Relocation;
 import java.io.IOException;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -18,11 +19,12 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Moves blocks beside writes, shared ranges, sweeps, full disks and crashes (I12). {@code
- * -Dlayers.seeds=N} runs N times as many seeds.
+ * -Dlayers.seeds=N} runs N times as many seeds in the soak.
  */
 @Timeout(1_800)
 class RelocationFuzzTest {
   private static final int SEEDS = 300 * Integer.getInteger("layers.seeds", 1);
+  private static final int FEW_SEEDS = 40;
   private static final int MUTANT_SEEDS_MAX = 20_000;
 
   /** Returns the number of relocations. */
@@ -43,6 +45,12 @@ class RelocationFuzzTest {
   }
 
   @Test
+  void noByteChangesInAFewSeeds() {
+    assertThat(run(FEW_SEEDS)).isPositive();
+  }
+
+  @Test
+  @Tag("soak")
   void noByteChangesAndAllRoomReturns() {
     assertThat(run(SEEDS)).isGreaterThan(SEEDS);
   }
@@ -65,6 +73,7 @@ class RelocationFuzzTest {
 
   @ParameterizedTest
   @MethodSource("mutants")
+  @Tag("long")
   void mutantIsCaught(Patch mutant) {
     String caught = mutant.assertCaughtBy(() -> run(MUTANT_SEEDS_MAX));
     System.out.println(mutant + " is caught by " + caught);

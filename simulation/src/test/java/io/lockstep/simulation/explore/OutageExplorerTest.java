@@ -27,6 +27,7 @@ class OutageExplorerTest {
 
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "LOCKSTEP")
+  @Tag("long")
   void eachRuleIsNeeded(OutageVariant variant) {
     String broken =
         switch (variant) {
@@ -51,6 +52,7 @@ class OutageExplorerTest {
         "!mayArriveLate; false",
         "SUSPEND, EXPIRE_SEGMENTS; EXPIRE_SEGMENTS"
       })
+  @Tag("long")
   void bugInTheProductIsFound(String piece, String replacement) {
     Patch.of("io.lockstep.replication.suspension.Suspension", piece, replacement)
         .assertCaughtBy(() -> run(0, "--faults 1"));

@@ -42,6 +42,7 @@ class RepairExplorerTest {
         "clears-residue --kinds power | wrong bytes",
         "trusts-stale-pages --members 2 --kinds sync | not durable"
       })
+  @Tag("long")
   void wrongRowIsCaught(String variant, String violation) {
     assertThat(run(1, "--variant " + variant)).endsWith("VIOLATED: " + violation + "\n");
   }

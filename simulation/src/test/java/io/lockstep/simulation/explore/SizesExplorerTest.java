@@ -22,6 +22,7 @@ import tools.jackson.databind.ObjectMapper;
 class SizesExplorerTest {
   @ParameterizedTest
   @ValueSource(strings = {"--changes 1 --faults 2", "--changes 2 --faults 1 --kinds power-cut"})
+  @Tag("long")
   void noOrderOfEventsBreaksTheRules(String bounds) {
     assertThat(run(0, bounds)).containsPattern("nothing violated in any of \\d{5,} states\n$");
   }
@@ -34,6 +35,7 @@ class SizesExplorerTest {
 
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "LOCKSTEP")
+  @Tag("long")
   void eachRuleIsNeeded(SizeVariant variant) {
     String bounds =
         switch (variant) {
@@ -52,6 +54,7 @@ class SizesExplorerTest {
   }
 
   @Test
+  @Tag("long")
   void lateTruncationErasesSyncedBytesInSixSteps() throws IOException {
     JsonNode found =
         new ObjectMapper().readTree(run(1, "--variant no-fence --output json")).at("/0/found");

@@ -34,6 +34,7 @@ class TrustExplorerTest {
         "1/1 move write restore damage",
         "2/1 write move restore"
       })
+  @Tag("long")
   void noOrderBreaksAPromise(String scene) {
     assertThat(violations(scene, null)).isEmpty();
   }
@@ -49,7 +50,7 @@ class TrustExplorerTest {
         "2/1 write move rollback damage accept_old",
         "2/1 write write backup restore image rollback accept_old"
       })
-  @Tag("long")
+  @Tag("soak")
   void noOrderOfMoreEventsBreaksAPromise(String scene) {
     assertThat(violations(scene, null)).isEmpty();
   }
@@ -85,6 +86,7 @@ class TrustExplorerTest {
           2/1 partial_write damage           | damaged,failing closed,open * none,heard,whole QUARANTINE | no source
           2/1 partial_write rebuild          | suspect open * none,heard HEAL                            | no source
           """)
+  @Tag("long")
   void wrongRowIsCaught(String scene, String row, String violation) {
     assertThat(explorer(scene, row).exploreUntil(violation).found())
         .extracting(Explorer.Found::kind)
@@ -92,6 +94,7 @@ class TrustExplorerTest {
   }
 
   @Test
+  @Tag("long")
   void forgettingThatASetMayHaveMovedToADamagedDaemonIsCaught() {
     Patch.of("io.lockstep.metadata.catalogue.CopyJudge", "(damaged && Restore", "(false && Restore")
         .assertCaughtBy(
@@ -115,7 +118,7 @@ class TrustExplorerTest {
           2/1 write restore rollback no_stamps       |                                  | old bytes | false
           3/2 partial_write restore rollback         | newer * !rw * KEEP               | destroyed | true
           """)
-  @Tag("long")
+  @Tag("soak")
   void versionsOfObjectsWouldReplaceSomeRules(
       String scene, String row, String violation, boolean mended) {
     assertThat(violations(scene, row)).contains(violation);

@@ -60,12 +60,14 @@ class MirrorCostsTest {
   }
 
   @Test
+  @Tag("long")
   void rateIsKept() {
     stage.write("image", 0, 4 * MIB);
     assertThat(firstCopy(200_000).bytesPerSecond(4 * MIB)).isBetween(170_000L, 210_000L);
   }
 
   @Test
+  @Tag("long")
   void unchangedAndMovedTreesCostNothing() {
     stage.fill("small", 2, 0);
     firstCopy(0);

@@ -63,6 +63,7 @@ class MirrorFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void pairsEqualTheSource() {
     seeds(1).forEach(seed -> play(seed, Crashes.NEVER, 6));
   }

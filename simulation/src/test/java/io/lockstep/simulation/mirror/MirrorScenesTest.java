@@ -49,6 +49,7 @@ class MirrorScenesTest {
   }
 
   @Test
+  @Tag("long")
   void roundGoesOnWithinALargeFile() {
     SlowLink link = copyPartOfAnImage();
     assertThat(sites.row().getRecord().getReport().getDoneBytes()).isGreaterThan(4L * MIB);
@@ -58,6 +59,7 @@ class MirrorScenesTest {
   }
 
   @Test
+  @Tag("long")
   void positionPassesNoBytesThatAPowerCutLoses() {
     sites.checkpointNs(SECOND_NS);
     stage.write("image", 0, 12 * MIB);

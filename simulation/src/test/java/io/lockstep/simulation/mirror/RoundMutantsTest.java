@@ -11,6 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Wrong rules of rounds (P51), and the test that catches each. */
+@Tag("long")
 class RoundMutantsTest {
   private static Patch patch(String type, String piece, String replacement) {
     return Patch.of("io.lockstep.mirror." + type, piece, replacement);

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The source of a mirror goes back in time, while the mirror's cluster does not (P51). */
+@Tag("long")
 class SourceGoesBackTest {
   /** The source has a backup from before its file {@code thesis}, which the mirror has copied. */
   private static final class Scene {
@@ -181,7 +182,6 @@ class SourceGoesBackTest {
   }
 
   @Test
-  @Tag("long")
   void mirrorThatFollowsItsSourceBackIsCaught() {
     assertThat(
             Patch.of("io.lockstep.mirror.MirrorMasters", "onBaseLost(reply);", "")
@@ -190,7 +190,6 @@ class SourceGoesBackTest {
   }
 
   @Test
-  @Tag("long")
   void resyncThatDisplacesTheBaseIsCaught() {
     Patch.of(
             "io.lockstep.mirror.MirrorMasters",
