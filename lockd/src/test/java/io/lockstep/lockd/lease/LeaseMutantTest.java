@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.patch.Patch;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the fuzz test notices each rule of the lease table if its decision is reversed. */
+@Tag("long")
 class LeaseMutantTest {
   private static final int SEEDS_MAX = 200;
   private static final int STEPS = 3_000;

@@ -7,6 +7,7 @@ import io.lockstep.core.patch.Patch;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -84,6 +85,7 @@ class FileLockFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void everyMutantIsKilled() {
     MUTANTS.forEach((name, mutant) -> {
       String failure = mutant.call(FileLockFuzzTest::firstFailure);

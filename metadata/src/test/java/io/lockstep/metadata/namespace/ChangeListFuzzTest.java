@@ -23,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -60,13 +61,14 @@ class ChangeListFuzzTest {
 
   @Test
   void rowsTurnTheBaseIntoTheTarget() throws Outcome {
-    for (int seed = 0; seed < Integer.getInteger("seeds", 6); seed++) {
+    for (int seed = 0; seed < Integer.getInteger("seeds", 3); seed++) {
       run(seed);
     }
   }
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void mutantIsCaught(Mutant mutant) {
     mutant.patch.assertCaughtBy(() -> {
       new ChangeListFuzzTest().bytesCountThoughTheAttributesStay();

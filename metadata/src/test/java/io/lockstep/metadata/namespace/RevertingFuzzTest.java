@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -58,6 +59,7 @@ final class RevertingFuzzTest {
 
   @ParameterizedTest
   @EnumSource(Mutant.class)
+  @Tag("long")
   void aTestKillsEachMutant(Mutant mutant) {
     // The first two seeds miss that mutant.
     long first = mutant == Mutant.REVIVES_DELETED_FILES ? 3 : 1;

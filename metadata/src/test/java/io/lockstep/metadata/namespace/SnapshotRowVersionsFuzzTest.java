@@ -49,6 +49,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -103,6 +104,7 @@ final class SnapshotRowVersionsFuzzTest {
 
   @ParameterizedTest
   @EnumSource(Mutant.class)
+  @Tag("long")
   void aTestKillsEachMutant(Mutant mutant) {
     for (long seed = 1; seed <= 10; seed++) {
       long tried = seed;

@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -200,6 +201,7 @@ class SpaceWalkTest {
   }
 
   @Test
+  @Tag("long")
   void hugeDirectoryIsListedWithBoundedRowsAndOwners() {
     long huge = directory(volume.root, "huge");
     long small = directory(volume.root, "small");

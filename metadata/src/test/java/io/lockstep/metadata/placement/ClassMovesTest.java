@@ -7,6 +7,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.sets.PlacementRules;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Three machines have an SSD each (0 to 2), and a hard disk (3 to 5). The volume wants SSDs. */
@@ -161,6 +162,7 @@ class ClassMovesTest {
   }
 
   @Test
+  @Tag("long")
   void everyMutantIsKilled() {
     String lacksCopy = "return machines < set.replicas();";
     for (Patch patch :

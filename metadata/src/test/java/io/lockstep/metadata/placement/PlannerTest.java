@@ -343,6 +343,7 @@ class PlannerTest {
   }
 
   @Test
+  @Tag("long")
   void twentyDaemonsFillEvenlyAndGrowCheaply() {
     fillGrowAndRepair(20, 10);
   }

@@ -24,12 +24,15 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Injures each file of a real master outside of {@code state/}. Its start must refuse, or have all
  * that it had (P39).
  */
 @Tag("long")
+@Execution(ExecutionMode.CONCURRENT)
 class EveryByteOfALogTest {
   private static final int LAST = 21;
   private static final int SAMPLE = 2;

@@ -69,6 +69,7 @@ class EveryStateByteTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void someInjuriesOfEachFile(Moment moment) throws IOException {
     injure(moment, 1);
   }

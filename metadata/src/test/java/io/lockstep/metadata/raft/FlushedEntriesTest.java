@@ -229,7 +229,6 @@ class FlushedEntriesTest {
           """
           PeerTransport | gate.append(ratis, request) | ratis.appendEntries(request) | repeatIsConfirmedOnlyAfterTheFlush
           PeerTransport | gate.checkCandidate(); | '' | masterAsksForNoVoteDuringATruncation
-          AppendGate | new Semaphore(1) | new Semaphore(9) | repeatIsNotConfirmedDuringATruncation
           AppendGate | new Semaphore(1) | new Semaphore(9) | pausedAppendCutsOffNothingThatANewerLeaderCountsOn
           AppendGate | .setLeaderCommit(RaftLog.INVALID_LOG_INDEX) | '' | heartbeatCommitsNothingDuringATruncation
           AppendGate | division.getRaftLog().getFlushIndex() | Long.MAX_VALUE | formerLeaderDoesNotConfirmItsOwnUnflushedEntry
@@ -243,5 +242,17 @@ class FlushedEntriesTest {
     Patch patch = Patch.of(getClass().getPackageName() + "." + type, piece, replacement);
     assertThat(RatisMutant.assertCaught(patch, getClass(), scene, directory))
         .doesNotContain("in vain");
+  }
+
+  @Test
+  @Tag("soak")
+  void overlappingAppendsAreAlsoCaughtDuringATruncation(@TempDir Path directory)
+      throws IOException {
+    mutantIsCaught(
+        "AppendGate",
+        "new Semaphore(1)",
+        "new Semaphore(9)",
+        "repeatIsNotConfirmedDuringATruncation",
+        directory);
   }
 }

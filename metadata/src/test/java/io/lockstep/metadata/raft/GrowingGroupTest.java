@@ -45,9 +45,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Real logs grow from one master to three, while the network fails at the worst moments. */
 @Tag("long")
+@Execution(ExecutionMode.CONCURRENT)
 class GrowingGroupTest {
 
   /** Longer than any master waits for its leader. */

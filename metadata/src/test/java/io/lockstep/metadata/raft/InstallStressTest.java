@@ -18,6 +18,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.Phaser;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Many threads read a master while it installs one state after another. {@code -Dinstalls=1000}
  * runs the full count.
  */
+@Tag("long")
 class InstallStressTest {
   private static final int INSTALLS = Integer.getInteger("installs", 8);
   private static final int READERS = 64;

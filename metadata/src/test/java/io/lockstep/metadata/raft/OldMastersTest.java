@@ -207,7 +207,6 @@ class OldMastersTest {
       value = {
         "PeerAppender|forgetMatch();|followerGetsTheEntriesAgainThatItHadConfirmed",
         "PeerTransport|guard.check(asked.head());|masterStopsBeforeItFollowsAnotherHistory",
-        "PeerTransport|guard.check(asked.head());|masterInstallsNoCheckpointOfAnotherHistory",
         "LogGuard|obey(Verdict.FORKED, head);|executedEntriesAreNotCutOffEvenWithoutALineage",
         "MasterRaft|directory.markOld();|onlyMasterNeverStartsAgainOnceADaemonHasSeenMore",
         "StoppedLog|execute(entry);|restoreInPlaceTakesAllOfTheLogAndKeepsTheFormerDirectory"
@@ -217,5 +216,15 @@ class OldMastersTest {
     Patch patch = Patch.of(RAFT + type, statement, "");
     // A follower that never catches up shows only at the deadline.
     RatisMutant.assertCaught(patch, getClass(), test, directory, "-Dtest.deadlineSeconds=40");
+  }
+
+  @Test
+  @Tag("soak")
+  void missingGuardIsAlsoCaughtByAnInstall(@TempDir Path directory) throws IOException {
+    missingStatementIsCaught(
+        "PeerTransport",
+        "guard.check(asked.head());",
+        "masterInstallsNoCheckpointOfAnotherHistory",
+        directory);
   }
 }

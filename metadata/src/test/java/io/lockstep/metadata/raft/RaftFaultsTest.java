@@ -92,7 +92,7 @@ class RaftFaultsTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void confirmingFromTheCacheIsCaught(@TempDir Path directory) throws IOException {
     findPlantedFault(Long.getLong("seed", SHORT_SEED), directory);
   }

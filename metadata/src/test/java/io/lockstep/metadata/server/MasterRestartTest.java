@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -74,6 +75,7 @@ class MasterRestartTest {
   }
 
   @Test
+  @Tag("long")
   void masterStopsWhenItsDirectoryIsGone() throws Exception {
     Path data = directory.resolve("data");
     try (MasterFixture master = new MasterFixture(data, 0)) {
@@ -119,6 +121,7 @@ class MasterRestartTest {
   }
 
   @Test
+  @Tag("long")
   void checkpointsAreTakenKeptInNumberAndCarryEverything() throws Exception {
     MetadataServerOptions options =
         MetadataServerOptions.single(directory, 0, "test").withRaft(new RaftOptions(50, false));

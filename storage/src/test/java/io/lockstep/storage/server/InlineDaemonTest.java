@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests what a whole daemon does with inline objects (P35). */
@@ -149,6 +150,7 @@ class InlineDaemonTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void mutantsAreCaught() {
     String top = root.toString();
     Patch.of(

@@ -1,9 +1,11 @@
 package io.lockstep.tools.rollout;
 
 import io.lockstep.core.patch.Patch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Each rule that keeps an upgrade or a drain from taking a second machine is needed. */
+@Tag("long")
 class RolloutMutantsTest {
   @Test
   void upgradeThatIgnoresTheCluster() {

@@ -121,6 +121,7 @@ class FollowedAdviceTest {
   }
 
   @Test
+  @Tag("long")
   void setThatWaitsForALostMemberIsCaught() {
     Patch.of(ReplicaSetController.class, "givenUp = daemons;", "")
         .assertCaughtBy(() ->
@@ -129,6 +130,7 @@ class FollowedAdviceTest {
 
   /** Only an old copy is left, and {@code accept-old} needs the end of the dead mount's session. */
   @Test
+  @Tag("long")
   void leaderThatDoesNotHearARefusedDaemonIsCaught() {
     Patch deaf =
         Patch.of(
