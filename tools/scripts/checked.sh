@@ -8,23 +8,25 @@ own_git() { [[ -e $top/.git ]] && git -C "$top" "$@" 2>/dev/null; }
 # One commit on each line. The work trees of a clone share this file.
 checked_file() { echo "$(own_git rev-parse --path-format=absolute --git-common-dir)/lockstep-checked"; }
 
-# Each release has passed, and its stored cluster is named after its commit.
+# Each release has passed, and its stored cluster is named after its commit. With `origin`, so has what continuous integration
+# has let into the main branch there.
 passed_commits() {
   basename -s .tar.xz "$top"/tools/src/test/releases/*.tar.xz
+  [[ ${2:-} != origin ]] || own_git merge-base HEAD origin/main || true
   grep -sxE '[0-9a-f]{40,}' "$1" || true
 }
 
-# newest_passed FILE: prints the newest ancestor of HEAD that is a release or is in the file, if there is one.
-newest_passed() { grep -m1 -f <(passed_commits "$1" | sed 's/^/^/') <(own_git rev-list --topo-order HEAD) || true; }
+# newest_passed FILE [origin]: prints the newest ancestor of HEAD that has passed or is in the file, if there is one.
+newest_passed() { grep -m1 -f <(passed_commits "$@" | sed 's/^/^/') <(own_git rev-list --topo-order HEAD) || true; }
 
 # Reads a pom.xml, and prints the versions and options of Error Prone and of the formatter. The profile that switches it off does not count.
 check_settings() { sed -nE '/errorprone=off/d; /errorprone|error_prone|-Xep|google-java-format/p; /spotless-maven-plugin/,/<\/plugin>/p'; }
 
-# Prints the newest ancestor of HEAD that has passed, unless the settings of the checks have changed since.
+# last_checked [origin]: prints the newest ancestor of HEAD that has passed, unless the settings of the checks have changed since.
 # Any other commit would not do: the formatter compares with the merge base, which may never have passed.
 last_checked() {
   local commit
-  commit=$(newest_passed "$(checked_file)")
+  commit=$(newest_passed "$(checked_file)" "$@")
   [[ -n $commit ]] || return 0
   [[ $(own_git show "$commit:pom.xml" | check_settings) != "$(check_settings <"$top/pom.xml")" ]] || echo "$commit"
 }
@@ -53,15 +55,11 @@ error_prone() {
   run_maven error-prone.log -Pbuilt,error-prone -pl system-tests -am test-compile "${only[@]}"
 }
 
-# static_checks [COMMIT]: checks what has changed since that commit, or all files. Error Prone uses one core, and the rest the other.
+lint() { "$top/tools/scripts/lint" "$@"; }
+
+# The soak's part: all checks, on all files.
 static_checks() {
-  local verdict=0 head others
+  local head
   head=$(clean_head)
-  say "the static checks cover all files${1:+ that have changed since ${1:0:8}}"
-  { run_formatter check "${1:-}" && "$top/tools/scripts/lint" "${1:-}"; } </dev/null &
-  others=$!
-  error_prone "${1:-}" || verdict=1
-  wait "$others" || verdict=1
-  if ((verdict == 0)); then remember_checked "$head"; fi
-  return "$verdict"
+  run_formatter check && side_by_side error_prone -- lint && remember_checked "$head"
 }

@@ -126,6 +126,6 @@ from_readme() {
 with_extra_draws() {
   local draws
   for draws; do
-    unit_tests -Dtest='io/lockstep/simulation/**/*Test,io/lockstep/fs/handover/Unsynced*Test' -DexcludedGroups=soak -Dsimulation.draws="$draws" || return
+    unit_tests unit-tests.log -Dtest='io/lockstep/simulation/**/*Test,io/lockstep/fs/handover/Unsynced*Test' -DexcludedGroups=soak -Dsimulation.draws="$draws" || return
   done
 }

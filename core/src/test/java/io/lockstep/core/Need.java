@@ -35,6 +35,9 @@ public enum Need {
   SYSTEMD(
       "the programs of systemd, which need not run",
       "command -v systemd-analyze; [ -x /lib/systemd/system-generators/systemd-fstab-generator ]"),
+  HISTORY(
+      "a clone with the whole history of git, from which a release is built",
+      "[ -e ../.git ]; [ $(git rev-parse --is-shallow-repository) = false ]"),
   RUST_COREUTILS("Debian's package rust-coreutils", "[ -x /usr/lib/cargo/bin/coreutils/sync ]"),
   /** The system call is io_uring_setup(2). */
   IO_URING(

@@ -1,6 +1,7 @@
 package io.lockstep.system.releases;
 
 import static io.lockstep.core.Need.FUSE;
+import static io.lockstep.core.Need.HISTORY;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -34,8 +35,8 @@ import org.junit.jupiter.api.Timeout;
  * order, under programs that check their results (P19). The release is built from git once, into
  * the user's cache, unless {@code -Drelease.COMMIT} names a built one.
  */
-@Tag("soak")
-@Needs(FUSE)
+@Tag("long")
+@Needs({FUSE, HISTORY})
 public class RollingUpgradeIT extends ClusterCase {
   static final String LAST_RELEASE = "f86f8d20";
   private static final String BEHIND = "runs version 0.6.0";

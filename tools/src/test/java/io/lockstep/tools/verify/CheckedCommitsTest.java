@@ -39,6 +39,14 @@ class CheckedCommitsTest {
   }
 
   @Test
+  void mainOfTheOriginCountsOnlyIfAskedFor() throws Exception {
+    String inClone = "git clone -q . copy$$; top+=/copy$$; ";
+    tree.run("git branch -M main");
+    assertThat(tree.run(inClone + "last_checked")).isEqualTo(release);
+    assertThat(tree.run(inClone + "last_checked origin")).isEqualTo(head);
+  }
+
+  @Test
   void rewrittenCommitGivesWayToItsAncestor() throws Exception {
     tree.run(PASS);
     commit("touch New.java");
