@@ -101,6 +101,7 @@ final class TestCluster implements AutoCloseable {
   volatile long comingBytes;
 
   volatile boolean roomWasAwaited;
+  volatile int levelOfRegistration;
   volatile List<String> revoked = List.of();
   volatile List<String> remembered = List.of();
 
@@ -341,6 +342,7 @@ final class TestCluster implements AutoCloseable {
     switch (request.getBodyCase()) {
       case REGISTER_DAEMON -> {
         RegisterDaemon register = request.getRegisterDaemon();
+        levelOfRegistration = register.getLevel();
         RegisterDaemonReply.Builder reply =
             RegisterDaemonReply.newBuilder().setCluster(CLUSTER).setLevel(level);
         if (config().getEpoch() > 0) {

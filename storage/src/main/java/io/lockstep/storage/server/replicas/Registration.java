@@ -2,6 +2,7 @@ package io.lockstep.storage.server.replicas;
 
 import io.lockstep.core.Build;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.RetryPause;
@@ -161,6 +162,8 @@ public final class Registration {
     }
     registering = true;
     StorageDaemonOptions options = context.options();
+    // A leader raises its cluster to the level of a daemon. A new directory must not cause that.
+    boolean joined = context.data().cluster() != 0;
     RegisterDaemon.Builder said = RegisterDaemon.newBuilder().setMemory(stamps.memory());
     if (behind != null) {
       said.setBehind(behind);
@@ -176,7 +179,7 @@ public final class Registration {
                     .setAddress(address)
                     .addAllOrderlyRuns(new OrderlyRuns(context.data().root()).read())
                     .setVersion(Build.current(options.version()).text())
-                    .setLevel(context.data().level())
+                    .setLevel(joined ? context.data().level() : FeatureLevel.FIRST)
                     .setName(options.name())
                     .setMachine(options.machine())
                     .setZone(options.zone())
@@ -203,6 +206,11 @@ public final class Registration {
       onRefused(code, reply.getMessage());
       return;
     }
+    int level = reply.getRegisterDaemon().getLevel();
+    if (level < FeatureLevel.OLDEST_SERVED) {
+      end(new Outcome(ErrorCode.WRONG_VERSION, FeatureLevel.tooLow("the cluster", level)));
+      return;
+    }
     registering = false;
     registrations.onTaken();
     try {
@@ -220,7 +228,7 @@ public final class Registration {
           context.data().incarnation(),
           address);
     }
-    adoptLevel(reply.getRegisterDaemon().getLevel());
+    adoptLevel(level);
     pauses.onDone();
     context.healRate().set(reply.getRegisterDaemon().getHealBytesPerSecond());
     for (SetConfigMessage config : reply.getRegisterDaemon().getSetsList()) {
