@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests a daemon's reserve on Btrfs, which overwrites nothing in place, and counts space late. */
-@Tag("long")
+@Tag("soak")
 @Needs({ROOT, FUSE, LOOP_DEVICES})
 class FullBtrfsIT extends ClusterCase {
   /** Of 64 MiB. The daemon's database uses some of them. */

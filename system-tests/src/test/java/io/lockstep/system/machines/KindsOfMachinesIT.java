@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Timeout;
 /** Each command does its job on each kind of machine, or says on which machine to run it. */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Timeout(Await.TEST_SECONDS)
-@Tag("long")
+@Tag("soak")
 @Needs({ROOT, FUSE})
 class KindsOfMachinesIT {
   private static final Map<CommandRow.Kind, CommandShell> SHELLS =

@@ -13,11 +13,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Programs keep their mounts while machines restart or leave. */
-@Tag("long")
+@Tag("soak")
 @Needs({ROOT, FUSE})
 class MachineRestartIT {
   @Test
-  @Tag("soak")
   void mountIsUpgradedAfterTheMasterOfItsStartHasLeft() throws Exception {
     try (Machines machines = new Machines("new-masters", 2)) {
       Operator old = machines.operator(1);
@@ -39,7 +38,6 @@ class MachineRestartIT {
   }
 
   @Test
-  @Tag("soak")
   void masterWithoutADiskLetsOneOfTwoDisksGoOn() throws Exception {
     try (Machines machines = new Machines("no-disk", 3)) {
       Operator second = machines.operator(2);
@@ -61,7 +59,6 @@ class MachineRestartIT {
   }
 
   @Test
-  @Tag("soak")
   @Timeout(Await.TEST_SECONDS)
   void snapshotAndMountComeBackOnTheLastMachine() throws Exception {
     try (Machines machines = new Machines("last-machine", 3)) {
@@ -88,7 +85,6 @@ class MachineRestartIT {
   }
 
   @Test
-  @Tag("soak")
   @Timeout(Await.TEST_SECONDS)
   void mountComesWhenTheOtherMachinesDo() throws Exception {
     try (Machines machines = new Machines("late-machines", 2)) {
