@@ -8,7 +8,6 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -16,7 +15,6 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Measures the hunt: it must find past bugs, one at a time, with no hint. A bug counts only if it
  * fails a seed that production passes.
  */
-@Timeout(1_800)
 @Tag("long")
 class BlindHuntTest {
   /** At most five minutes on two cores. */

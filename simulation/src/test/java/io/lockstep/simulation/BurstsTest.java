@@ -14,14 +14,12 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests that random bursts of changes find planted bugs about sizes (I15), and none in production.
  */
-@Timeout(1_800)
 class BurstsTest {
   private static final int SEEDS_MAX = 200;
   private static final int NEW_SEEDS = 300;

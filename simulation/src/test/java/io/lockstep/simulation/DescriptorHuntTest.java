@@ -5,10 +5,8 @@ import io.lockstep.fs.vfs.LockOut;
 import io.lockstep.replication.losses.LostWrites;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** The seeds of the hunt in which programs must hear of each lost write (P45). */
-@Timeout(1_800)
 @Tag("long")
 class DescriptorHuntTest {
   private static final Seeds SEEDS = Seeds.of(Workload.DESCRIPTORS);

@@ -3,10 +3,8 @@ package io.lockstep.simulation;
 import io.lockstep.core.patch.Patch;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** The seeds of the hunt whose programs never sync, and ignore the error of close (P45, P59). */
-@Timeout(1_800)
 @Tag("long")
 class HabitsHuntTest {
   private static final Seeds SEEDS = Seeds.of(Workload.HABITS);

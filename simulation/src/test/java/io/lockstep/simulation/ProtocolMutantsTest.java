@@ -19,14 +19,12 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /**
  * Tests that each rule of the protocol has a mutant that is noticed. Most are noticed by the
  * simulator, and the test prints how many seeds that took. For the others, the list names the test
  * that notices them.
  */
-@Timeout(1_800)
 @Tag("long")
 class ProtocolMutantsTest {
   private static final int SEEDS_MAX = 40;

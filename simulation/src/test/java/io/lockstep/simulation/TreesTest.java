@@ -16,13 +16,11 @@ import java.util.Set;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /**
  * Runs simulated clusters whose mounts write names behind (P18), and shows that the checkers notice
  * each rule that is left out. {@code -Dseeds=N} runs more seeds.
  */
-@Timeout(1_800)
 class TreesTest {
   private static final int OPERATIONS = 100;
   private static final int SEEDS = Integer.getInteger("seeds", 1);

@@ -32,12 +32,6 @@ class KindsOfMachinesIT {
   private static final Map<CommandRow.Kind, CommandShell> SHELLS =
       new EnumMap<>(CommandRow.Kind.class);
 
-  /** The server must be among them: the others use the backup that it makes. */
-  private static final List<CommandRow.Kind> KINDS_IN_TABLE =
-      Boolean.getBoolean("kinds.all")
-          ? List.of(CommandRow.Kind.values())
-          : List.of(CommandRow.Kind.SERVER, CommandRow.Kind.CLIENT);
-
   private static Machines machines;
 
   @BeforeAll
@@ -168,7 +162,7 @@ class KindsOfMachinesIT {
   @Order(4)
   void eachCommandWorksOrSaysWhere() throws Exception {
     List<String> wrong = new ArrayList<>();
-    for (CommandRow.Kind kind : KINDS_IN_TABLE) {
+    for (CommandRow.Kind kind : CommandRow.Kind.values()) {
       for (CommandRow row : CommandRow.all()) {
         String line = row.lineOn(kind);
         long startNs = System.nanoTime();
