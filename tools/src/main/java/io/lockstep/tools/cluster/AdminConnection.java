@@ -2,6 +2,7 @@ package io.lockstep.tools.cluster;
 
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Shell;
 import io.lockstep.core.SystemClock;
@@ -10,14 +11,17 @@ import io.lockstep.tools.UserError;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.wire.Peer;
 import io.lockstep.wire.PeerDirectory;
+import io.lockstep.wire.Replies;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.master.MasterClient;
 import io.lockstep.wire.message.ClusterStatus;
 import io.lockstep.wire.message.ClusterStatusReply;
+import io.lockstep.wire.message.DescribeClient;
 import io.lockstep.wire.message.NoteAction;
 import io.lockstep.wire.message.OperatorMessage;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.netty.ClientOptions;
 import io.lockstep.wire.netty.Credentials;
 import io.lockstep.wire.netty.Identity;
@@ -25,6 +29,7 @@ import io.lockstep.wire.netty.NettyPeers;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -35,17 +40,38 @@ public final class AdminConnection implements AutoCloseable {
   private static final int INBOX_MAX = 10_000;
   private static final long NOTE_NS = TimeUnit.SECONDS.toNanos(8);
 
+  /** The requests that an upgrade needs at any level. Some of them also need no leader. */
+  private static final Set<BodyCase> AT_ANY_LEVEL =
+      Set.of(
+          BodyCase.CLUSTER_STATUS,
+          BodyCase.RAISE_LEVEL,
+          BodyCase.LIST_MASTERS,
+          BodyCase.JOIN_MASTERS,
+          BodyCase.REMOVE_MASTER,
+          BodyCase.TRANSFER_LEAD);
+
   private final PeerDirectory peers;
   private final AutoCloseable transport;
   private final AgentThread agent;
   private final MasterClient master;
   private String operator = OperatorName.OF_PROCESS;
 
+  /** A level never falls, so one good answer is enough. */
+  private volatile boolean checksLevel;
+
   /**
+   * A connection that does not {@linkplain #checkLevel check the level}.
+   *
    * @param peers finds masters and storage daemons
    * @param transport closed at the end
    */
   public AdminConnection(PeerDirectory peers, AutoCloseable transport, List<String> masters) {
+    this(peers, transport, masters, /* checksLevel= */ false);
+  }
+
+  AdminConnection(
+      PeerDirectory peers, AutoCloseable transport, List<String> masters, boolean checksLevel) {
+    this.checksLevel = checksLevel;
     this.peers = peers;
     this.transport = transport;
     this.agent =
@@ -79,7 +105,7 @@ public final class AdminConnection implements AutoCloseable {
                 () -> made.get() == null ? 0 : made.get().master().session(),
                 (_, push) -> made.get().master().onPush(push),
                 AdminConnection::onFailure));
-    AdminConnection connection = new AdminConnection(peers, peers, masters);
+    AdminConnection connection = new AdminConnection(peers, peers, masters, role == Role.ADMIN);
     made.set(connection);
     return connection;
   }
@@ -111,7 +137,45 @@ public final class AdminConnection implements AutoCloseable {
     return id == 0 ? 1 : id;
   }
 
+  /** Asks the leader. The timeout includes {@link #checkLevel}, which most requests need first. */
   public Reply ask(Request request, long timeoutNs) throws Outcome {
+    if (!checksLevel || AT_ANY_LEVEL.contains(request.getBodyCase())) {
+      return send(request, timeoutNs);
+    }
+    long startNs = System.nanoTime();
+    checkLevel(timeoutNs);
+    return send(request, rest(timeoutNs, startNs));
+  }
+
+  /**
+   * Fails if the cluster is below the oldest served level: an older leader would execute requests,
+   * and ignore the fields that it does not know. Only an admin may ask for the status, so this does
+   * nothing in other roles.
+   */
+  public void checkLevel(long timeoutNs) throws Outcome {
+    if (!checksLevel) {
+      return;
+    }
+    long startNs = System.nanoTime();
+    // The status has all replica sets. This answer is short, but leaders before 0.5 refuse it.
+    Request brief =
+        Request.newBuilder().setDescribeClient(DescribeClient.getDefaultInstance()).build();
+    Reply said = master.askAny(brief, timeoutNs);
+    if (Replies.code(said) == ErrorCode.TIMED_OUT) {
+      throw new Outcome(ErrorCode.TIMED_OUT, said.getMessage());
+    }
+    if (said.getDescribeClient().getLevel() < FeatureLevel.OLDEST_SERVED) {
+      status(rest(timeoutNs, startNs));
+    }
+    checksLevel = false;
+  }
+
+  /** A leader that has answered at the last moment still gets time for the next request. */
+  private static long rest(long timeoutNs, long startNs) {
+    return Math.max(timeoutNs / 10, timeoutNs - (System.nanoTime() - startNs));
+  }
+
+  private Reply send(Request request, long timeoutNs) throws Outcome {
     long deadlineNs = System.nanoTime() + timeoutNs;
     OperatorMessage.Builder sender =
         OperatorMessage.newBuilder()
@@ -133,6 +197,7 @@ public final class AdminConnection implements AutoCloseable {
         Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()).build();
     ClusterStatusReply status = ask(request, timeoutNs).getClusterStatus();
     Upgrade.checkServed(status.getLevel());
+    checksLevel = false;
     return status;
   }
 

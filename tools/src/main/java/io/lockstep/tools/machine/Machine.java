@@ -299,9 +299,13 @@ public final class Machine {
   }
 
   /** The steps after the certificate. Each can be repeated. */
-  private void finishJoining() throws IOException, UserError {
+  void finishJoining() throws IOException, UserError {
     if (!isClient()) {
       try {
+        // A master of an earlier try may be needed for a majority.
+        if (Files.notExists(known.own())) {
+          cluster.repeatWhileSlow(this::checkLevel);
+        }
         cluster.repeatWhileSlow(() -> startWithMasterIfFewerThan(known.wanted()));
         try (AdminConnection connection = known.connect()) {
           cluster.repeatWhileSlow(() -> DemoVolume.maybeCreate(connection, progress));
@@ -313,6 +317,13 @@ public final class Machine {
       }
     }
     Files.deleteIfExists(directory.joiningFile());
+  }
+
+  /** This cannot come before the certificate: a guest does not learn the level. */
+  private void checkLevel() throws IOException, UserError, Outcome {
+    try (AdminConnection connection = known.connect()) {
+      connection.checkLevel(ASK_NS);
+    }
   }
 
   private void startWithMasterIfFewerThan(int wanted) throws IOException, UserError, Outcome {
