@@ -252,16 +252,29 @@ public final class LocalCluster {
     return options;
   }
 
-  /** Begins the time for one step of a start. */
-  public StartDeadline deadline(long timeoutNs) {
+  /**
+   * Begins the time for one step of a start. It waits for the roles that are named, and for the
+   * processes that this command has started. Others may be busy with the work of their users.
+   */
+  public StartDeadline deadline(long timeoutNs, String... awaited) {
+    List<String> roles = List.of(awaited);
     return new StartDeadline(
         () ->
-            directory.records().processes().values().stream()
+            directory.records().processes().entrySet().stream()
+                .filter(each -> roles.contains(each.getKey()) || isChild(each.getValue()))
+                .map(Map.Entry::getValue)
                 .filter(ProcessIdentity::isAlive)
                 .map(process -> Path.of("/proc/" + process.pid()))
                 .toList(),
         timeoutNs,
         System.nanoTime());
+  }
+
+  /** A command may have started it through another object of this class. */
+  private static boolean isChild(ProcessIdentity process) {
+    return ProcessHandle.of(process.pid())
+        .flatMap(ProcessHandle::parent)
+        .equals(Optional.of(ProcessHandle.current()));
   }
 
   /** A step of a start that asks the masters, and can be repeated. */
@@ -287,7 +300,7 @@ public final class LocalCluster {
 
   /** Waits until the process is ready. The timeout is that of a {@link StartDeadline}. */
   public ReadyFile awaitReady(String role, long timeoutNs) throws IOException, UserError {
-    StartDeadline deadline = deadline(timeoutNs);
+    StartDeadline deadline = deadline(timeoutNs, role);
     while (true) {
       Optional<ReadyFile> ready = ready(role);
       if (ready.isPresent()) {
@@ -301,7 +314,7 @@ public final class LocalCluster {
         throw UserError.failed(
             "%s is not ready after %d s%s; its log is %s",
             role,
-            TimeUnit.NANOSECONDS.toSeconds(timeoutNs),
+            deadline.elapsedS(System.nanoTime()),
             directory.whyEnded(role).map(why -> ": " + why.getText()).orElse(""),
             directory.logFile(role));
       }

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The time for one step of a start. It runs only while the processes of the cluster's directory are
+ * The time for one step of a start. It runs only while the processes that the step waits for are
  * idle, and not while one of them computes, or waits for a processor or a disk. Confined to its
  * caller.
  */
@@ -47,6 +47,11 @@ public final class StartDeadline {
       lookedNs = nowNs;
     }
     return idleNs >= timeoutNs || nowNs - startNs >= STRETCH_MAX * timeoutNs;
+  }
+
+  /** The real time since the step began, which may be much longer than the timeout. */
+  public long elapsedS(long nowNs) {
+    return TimeUnit.NANOSECONDS.toSeconds(nowNs - startNs);
   }
 
   private static boolean isBusy(Path process) {

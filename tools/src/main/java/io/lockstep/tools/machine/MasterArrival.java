@@ -27,7 +27,8 @@ record MasterArrival(LocalCluster cluster, AdminConnection connection) {
   private static final long PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
   void await(String name) throws IOException, UserError {
-    StartDeadline deadline = cluster.deadline(TimeUnit.SECONDS.toNanos(WAIT_S));
+    StartDeadline deadline =
+        cluster.deadline(TimeUnit.SECONDS.toNanos(WAIT_S), ClusterDirectory.MASTER);
     long goal = Long.MAX_VALUE;
     while (!deadline.isOver(System.nanoTime())) {
       Optional<ReadyFile> own = cluster.ready(ClusterDirectory.MASTER);
@@ -50,7 +51,7 @@ record MasterArrival(LocalCluster cluster, AdminConnection connection) {
     }
     throw UserError.failed(
         "the master runs, but has not caught up with a leader after %d s; next: lockstep doctor",
-        WAIT_S);
+        deadline.elapsedS(System.nanoTime()));
   }
 
   private ListMastersReply list(String address) throws Outcome, UserError {

@@ -1,10 +1,12 @@
 package io.lockstep.tools.local;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.cluster.ClusterDirectory;
+import io.lockstep.tools.records.ProcessIdentity;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Iterator;
@@ -26,6 +28,29 @@ class LocalClusterTest {
           throw new Outcome(code, code.name());
         };
     assertThatThrownBy(() -> cluster.repeatWhileSlow(step)).hasMessageContaining("EXISTS");
+  }
+
+  @Test
+  void busyProcessStopsTheTimeOnlyIfAwaitedOrStartedByThisCommand(@TempDir Path top)
+      throws Exception {
+    ClusterDirectory directory = new ClusterDirectory(top);
+    LocalCluster cluster = new LocalCluster(directory, top, false, Map.of());
+    Files.createDirectories(directory.run());
+    // The thread that looks at this process is running.
+    directory.records().started("storage-1", ProcessIdentity.current());
+    long timeoutNs = TimeUnit.MINUTES.toNanos(1);
+    long laterNs = System.nanoTime() + 10 * timeoutNs;
+    assertThat(cluster.deadline(timeoutNs, "master").isOver(laterNs)).isTrue();
+    assertThat(cluster.deadline(timeoutNs, "storage-1").isOver(laterNs)).isFalse();
+
+    Process child = new ProcessBuilder("sh", "-c", "echo; while :; do :; done").start();
+    try {
+      assertThat(child.getInputStream().read()).isEqualTo('\n');
+      directory.records().started("storage-2", ProcessIdentity.of(child.pid()).orElseThrow());
+      assertThat(cluster.deadline(timeoutNs, "master").isOver(laterNs)).isFalse();
+    } finally {
+      child.destroyForcibly().waitFor();
+    }
   }
 
   @Test

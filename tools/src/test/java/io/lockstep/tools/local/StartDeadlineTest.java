@@ -38,6 +38,7 @@ class StartDeadlineTest {
     assertThat(isOver(1000, "D")).isFalse();
     assertThat(isOver(1029, "S")).isFalse();
     assertThat(isOver(1030, "S")).isTrue();
+    assertThat(deadline.elapsedS(SECONDS.toNanos(1030))).isEqualTo(1030);
   }
 
   @Test
