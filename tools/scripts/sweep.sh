@@ -1,5 +1,5 @@
 # sweep DIR: ends what the clusters under DIR left behind, by their records (ProcessRecords.java), and removes their directories.
-# Sets `swept` to the number of processes, mounts and control groups that were still there. Sourced by verify; nothing is ever ended by name.
+# Sets `swept` to the number of processes, mounts and control groups that were still there. Sourced by verify and train; nothing is ever ended by name.
 
 sweep() {
   local base=$1 records run
@@ -45,6 +45,25 @@ sweep_records() {
       as_root umount --no-canonicalize --force --lazy "$directory" || break
     done
   done
+}
+
+# Does the same for the directory $1 of `train`. It needs neither root nor the launcher, whose tree may be gone.
+sweep_training() {
+  local directory kind pid start boot
+  # A mount's process ends when it is unmounted.
+  for directory in "$1"/{first,second}; do
+    umount --no-canonicalize --lazy "$directory" || fusermount3 -uz "$directory" || true
+  done 2>/dev/null
+  while read -r kind pid start boot _; do
+    if [[ $kind == process ]] && is_same_process "$pid" "$start" "$boot"; then kill -KILL "$pid" || true; fi
+  done < <(cat "$1"/machine-*/.lockstep/*/run/records 2>/dev/null)
+  rm -rf --one-file-system "$1"
+}
+
+# Runs sweep_training when descriptor 9 closes: when this shell and its commands have ended, even by SIGKILL.
+sweep_training_at_end() {
+  # shellcheck disable=SC2016
+  exec 9> >(exec setsid bash -c 'source "$0"; cat; sweep_training "$1"' "${BASH_SOURCE[0]}" "$1" >/dev/null 2>&1)
 }
 
 # Ends whatever is in the control groups in directory $1, frozen or not, and removes them.
