@@ -9,12 +9,11 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An open file keeps its namespace alive, with all its mounts. So none stays open for a
  * namespace that has our filesystem, and a timer closes the others unless the next round comes
- * first. Confined to one thread, which shares the open files with that timer by an atomic swap.
+ * first. Confined to one thread, which shares the open files with that timer in a concurrent map.
  */
 final class WatchedNamespaces {
   /** Further namespaces are read in each round. */
@@ -52,7 +51,7 @@ final class WatchedNamespaces {
 
   private final long keepNs;
 
-  /** By namespace. Null during a round, and after the timer. */
+  /** By namespace. Null while a round polls, and after the timer. */
   private final AtomicReference<@Nullable Map<Path, Watch>> open = new AtomicReference<>();
 
   /**
@@ -63,9 +62,26 @@ final class WatchedNamespaces {
   }
 
   void forEach(Reader reader) {
-    Map<Path, Watch> before = Objects.requireNonNullElseGet(open.getAndSet(null), HashMap::new);
-    Map<Path, Watch> next = new HashMap<>();
-    Set<Path> seen = new HashSet<>();
+    Map<Path, Watch> next = new ConcurrentHashMap<>();
+    Map<Path, Path> unread = poll(next);
+    // The reader may hang on another filesystem, so the timer must run meanwhile.
+    publish(next);
+    unread.forEach((namespace, process) -> {
+      if (!lacksOurs(process, namespace, reader)) {
+        close(next, namespace);
+      }
+    });
+    // The time for the next round counts from here.
+    publish(take());
+  }
+
+  /**
+   * Fills {@code next} with watches, and returns a process for each namespace that must be read. A
+   * new watch is opened before that read, so that it tells of a change during it.
+   */
+  private Map<Path, Path> poll(Map<Path, Watch> next) {
+    Map<Path, Watch> before = take();
+    Map<Path, Path> unread = new LinkedHashMap<>();
     for (String name : Objects.requireNonNullElse(new File("/proc").list(), new String[0])) {
       if (!Character.isDigit(name.charAt(0))) {
         continue;
@@ -73,43 +89,57 @@ final class WatchedNamespaces {
       Path process = Path.of("/proc", name);
       try {
         Path namespace = namespaceOf(process);
-        if (!seen.add(namespace)) {
+        if (next.containsKey(namespace) || unread.containsKey(namespace)) {
           continue;
         }
         Watch watch = before.get(namespace);
         if (watch != null && watch.process.equals(process) && !watch.hasChanged()) {
           next.put(namespace, before.remove(namespace));
-        } else {
-          read(process, namespace, reader, next);
+          continue;
+        }
+        unread.put(namespace, process);
+        int descriptor =
+            next.size() < OPEN_MAX ? FILES.open(process + "/mountinfo", O_RDONLY | O_CLOEXEC) : -1;
+        if (descriptor >= 0) {
+          next.put(namespace, new Watch(process, descriptor));
         }
       } catch (IOException _) {
         // The process has ended, or belongs to another user.
       }
     }
     before.values().forEach(Watch::close);
-    open.set(next);
+    return unread;
+  }
+
+  private static boolean lacksOurs(Path process, Path namespace, Reader reader) {
+    try {
+      // The process may have entered another namespace meanwhile.
+      return !reader.read(process) && namespaceOf(process).equals(namespace);
+    } catch (IOException _) {
+      return false; // The process has ended.
+    }
+  }
+
+  /** Takes the watches from the timer. Returns a copy, which an earlier timer does not know. */
+  private Map<Path, Watch> take() {
+    return new ConcurrentHashMap<>(Objects.requireNonNullElse(open.getAndSet(null), Map.of()));
+  }
+
+  private void publish(Map<Path, Watch> watches) {
+    open.set(watches);
     CompletableFuture.delayedExecutor(keepNs, TimeUnit.NANOSECONDS)
         .execute(() -> {
-          if (open.compareAndSet(next, null)) {
-            next.values().forEach(Watch::close);
+          if (open.compareAndSet(watches, null)) {
+            watches.keySet().forEach(namespace -> close(watches, namespace));
           }
         });
   }
 
-  private static void read(Path process, Path namespace, Reader reader, Map<Path, Watch> next)
-      throws IOException {
-    // It is opened first, so that it tells of a change during the read.
-    int descriptor =
-        next.size() < OPEN_MAX ? FILES.open(process + "/mountinfo", O_RDONLY | O_CLOEXEC) : -1;
-    try {
-      // The process may have entered another namespace meanwhile.
-      if (!reader.read(process) && descriptor >= 0 && namespaceOf(process).equals(namespace)) {
-        next.put(namespace, new Watch(process, descriptor));
-      }
-    } finally {
-      if (descriptor >= 0 && !next.containsKey(namespace)) {
-        FILES.close(descriptor);
-      }
+  /** The round and the timer may both try this. Only the one that removes the watch closes it. */
+  private static void close(Map<Path, Watch> watches, Path namespace) {
+    Watch watch = watches.remove(namespace);
+    if (watch != null) {
+      watch.close();
     }
   }
 

@@ -81,6 +81,18 @@ class WatchedNamespacesTest {
   }
 
   @Test
+  void filesAreClosedWhileAReaderHangs() {
+    new WatchedNamespaces(0)
+        .forEach(each -> {
+          while (each.equals(process) && isOpen() && !Thread.currentThread().isInterrupted()) {
+            LockSupport.parkNanos(1_000_000);
+          }
+          return !each.equals(process);
+        });
+    assertThat(Thread.currentThread().isInterrupted()).as("the timeout has struck").isFalse();
+  }
+
+  @Test
   void filesAreClosedIfNoRoundFollows() {
     WatchedNamespaces brief = new WatchedNamespaces(0);
     assertThat(isRead(brief, false)).isTrue();
