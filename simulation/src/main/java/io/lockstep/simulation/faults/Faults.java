@@ -45,7 +45,6 @@ public final class Faults implements AimedFaults.Outages {
   private final AimedFaults aimed;
   private final Traps traps;
   private final Storm storm;
-  private final LeaderFaults leaders;
   private final SimNetwork.Stalls links;
 
   /** Between two sudden faults. Aimed faults need a cluster that works most of the time. */
@@ -54,6 +53,7 @@ public final class Faults implements AimedFaults.Outages {
   private boolean stopped;
   private boolean excuses = true;
   private final FallenSets fallen;
+  private long calmUntilNs;
   private final UnreadableCopies unreadable;
   private long stalledUntilNs;
   private int happened;
@@ -72,7 +72,6 @@ public final class Faults implements AimedFaults.Outages {
         new AimedFaults(cluster, chance.stream("aimed"), this, pool.reaction()::onAimedFault);
     this.traps = new Traps(time, chance.stream("traps"), this, this::kill);
     this.storm = new Storm(cluster, chance.stream("storm"), this, pool);
-    this.leaders = new LeaderFaults(cluster, random, this);
     this.links =
         kinds.contains(Fault.SLOW_LINKS)
             ? new SlowLinks(chance.stream("links"))
@@ -234,7 +233,7 @@ public final class Faults implements AimedFaults.Outages {
       case PAUSE -> pause(pick(hosts()));
       case MOUNT_KILL -> killMount(pick(cluster.mounts()));
       case MASTER_KILL -> killMaster(pick(cluster.masters().nodes()));
-      case ELECTIONS -> leaders.disturb();
+      case ELECTIONS -> disturbLeader();
       case SYNC_FAILURE -> failSync();
       case COMMON_SYNC_FAILURE -> {
         time.note("world", "a sync will fail on each disk");
@@ -252,7 +251,7 @@ public final class Faults implements AimedFaults.Outages {
     }
   }
 
-  List<SimHost> hosts() {
+  private List<SimHost> hosts() {
     List<SimHost> hosts = new ArrayList<>();
     cluster.masters().nodes().forEach(node -> hosts.add(node.host()));
     cluster.storages().forEach(node -> hosts.add(node.host()));
@@ -260,11 +259,11 @@ public final class Faults implements AimedFaults.Outages {
     return hosts;
   }
 
-  <T> T pick(List<T> all) {
+  private <T> T pick(List<T> all) {
     return all.size() == 1 ? all.getFirst() : all.get(random.nextInt(all.size()));
   }
 
-  long uptoNs(double seconds) {
+  private long uptoNs(double seconds) {
     return (long) (random.nextDouble() * seconds * SECOND_NS);
   }
 
@@ -383,7 +382,7 @@ public final class Faults implements AimedFaults.Outages {
     }
   }
 
-  void pause(SimHost host) {
+  private void pause(SimHost host) {
     long durationNs = uptoNs(random.nextInt(3) == 0 ? 20 : 5);
     time.note(host.name(), "stands still for " + durationNs / 1_000_000 + " ms");
     host.pause(durationNs);
@@ -424,7 +423,7 @@ public final class Faults implements AimedFaults.Outages {
         });
   }
 
-  void killMaster(MasterNode master) {
+  private void killMaster(MasterNode master) {
     if (master.host().isUp()) {
       killMaster(master, SECOND_NS / 10 + uptoNs(random.nextInt(4) == 0 ? 20 : 4));
     }
@@ -446,18 +445,112 @@ public final class Faults implements AimedFaults.Outages {
     }
   }
 
-  void cutOff(SimHost host, List<SimHost> others) {
+  private void disturbLeader() {
+    MasterNode leader = cluster.masters().leader();
+    if (leader == null || time.nowNs() < calmUntilNs) {
+      return;
+    }
+    switch (random.nextInt(11)) {
+      case 0, 1 -> killMaster(leader);
+      case 2, 3 -> pause(leader.host());
+      case 4, 5 -> isolate(leader.host());
+      case 6, 7 -> delayAnswers(leader, pick(cluster.mounts()).host());
+      case 8 -> sleep(leader.host(), pick(cluster.mounts()).host());
+      default -> handOver(leader);
+    }
+  }
+
+  private void handOver(MasterNode leader) {
+    List<MasterNode> others = new ArrayList<>(cluster.masters().nodes());
+    others.remove(leader);
+    MasterNode next = pick(others);
+    if (leader == cluster.masters().leader()) {
+      time.note(leader.host().name(), "hands over to " + next.host().name());
+      cluster.masters().transfer(leader, next);
+    }
+  }
+
+  /**
+   * A machine on which the leader and a mount run sleeps for so long that others change what the
+   * mount has leased. When it wakes, the two talk to each other before they hear of anybody else.
+   */
+  private void sleep(SimHost leader, SimHost mount) {
+    long sleepNs = 12 * SECOND_NS + uptoNs(6);
+    // Without a next leader that stays, nothing would change meanwhile.
+    calmUntilNs = time.nowNs() + sleepNs;
+    time.note(leader.name(), "sleeps with " + mount.name() + " for " + sleepNs / 1_000_000 + " ms");
+    List<SimHost> others = new ArrayList<>(hosts());
+    others.removeAll(List.of(leader, mount));
+    cutOff(leader, others);
+    cutOff(mount, others);
+    leader.pause(sleepNs);
+    mount.pause(sleepNs);
+    later(
+        sleepNs + uptoNs(2),
+        () -> {
+          time.note(leader.name(), "and " + mount.name() + " are together with all again");
+          rejoin(leader, others);
+          rejoin(mount, others);
+        });
+  }
+
+  private void cutOff(SimHost host, List<SimHost> others) {
     for (SimHost other : others) {
       cluster.network().cut(host.name(), other.name());
       cluster.network().cut(other.name(), host.name());
     }
   }
 
-  void rejoin(SimHost host, List<SimHost> others) {
+  private void rejoin(SimHost host, List<SimHost> others) {
     for (SimHost other : others) {
       cluster.network().mend(host.name(), other.name());
       cluster.network().mend(other.name(), host.name());
     }
+  }
+
+  /**
+   * What the leader answers to a mount arrives when another master has taken over, and the mount
+   * has found it. That takes two tries of two seconds at most.
+   */
+  private void delayAnswers(MasterNode leader, SimHost mount) {
+    time.note(leader.host().name(), "its answers to " + mount.name() + " are late");
+    cluster.network().cut(leader.host().name(), mount.name());
+    later(uptoNs(0.5), () -> handOver(leader));
+    later(
+        2 * SECOND_NS + uptoNs(3),
+        () -> {
+          time.note(leader.host().name(), "its answers to " + mount.name() + " arrive");
+          cluster.network().mend(leader.host().name(), mount.name());
+        });
+  }
+
+  /** Cuts a master off from the other masters, or from everybody, perhaps in one direction only. */
+  private void isolate(SimHost master) {
+    boolean all = random.nextInt(3) == 0;
+    boolean sends = random.nextInt(3) == 0;
+    boolean hears = !sends && random.nextInt(2) == 0;
+    List<SimHost> others = new ArrayList<>(hosts());
+    others.removeIf(host -> host == master || (!all && !host.name().startsWith("master")));
+    time.note(
+        master.name(),
+        "is cut off from "
+            + (all ? "all" : "the masters")
+            + (sends ? ", but still sends" : "")
+            + (hears ? ", but still hears" : ""));
+    for (SimHost other : others) {
+      if (!sends) {
+        cluster.network().cut(master.name(), other.name());
+      }
+      if (!hears) {
+        cluster.network().cut(other.name(), master.name());
+      }
+    }
+    later(
+        SECOND_NS + uptoNs(random.nextInt(3) == 0 ? 20 : 5),
+        () -> {
+          time.note(master.name(), "is together with all again");
+          rejoin(master, others);
+        });
   }
 
   private void failSync() {
