@@ -49,7 +49,7 @@ class OldDiskNewSetTest {
   @Tag("long")
   void takingTheOrderIsCaught() {
     Patch.of(
-            "io.lockstep.storage.server.ReplicaOrders",
+            "io.lockstep.storage.server.MasterOrders",
             "member.getIncarnation() != 0",
             "member.getIncarnation() != context.data().incarnation()")
         .assertCaughtBy(() -> new OldDiskNewSetTest().oldCopyMakesNoReplica());

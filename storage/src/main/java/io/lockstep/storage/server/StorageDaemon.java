@@ -93,7 +93,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
   private final Relay relay;
   private final Admission admission;
   private final Consumer<Outcome> onFatal;
-  private final ReplicaOrders orders;
+  private final MasterOrders orders;
   private final Scrubber scrubber;
   private final QuarantineTasks quarantine;
   private final ReplicaCensus census;
@@ -134,7 +134,7 @@ public final class StorageDaemon implements RequestHandler, AutoCloseable {
     this.heals =
         new Heals(context, master, new TallyReports(master, stamps), configs, listings, replicas);
     this.scrubber = new Scrubber(context, listings);
-    this.orders = new ReplicaOrders(context, configs, replicas, stamps, heals, scrubber);
+    this.orders = new MasterOrders(context, configs, replicas, stamps, heals, scrubber);
     context.layers().trash().runOn(context::onIo);
     LayerSweeper sweeper = new LayerSweeper(context);
     this.leftovers = new LeftoverSweeper(context, quarantine, sweeper);

@@ -23,7 +23,7 @@ import java.util.function.BiConsumer;
  * starts the work that follows from each adopted one. Confined to the control agent, but for {@link
  * #close}.
  */
-final class ReplicaOrders {
+final class MasterOrders {
   private final DaemonContext context;
   private final AdoptedConfigs configs;
   private final ReplicaLifecycle replicas;
@@ -34,7 +34,7 @@ final class ReplicaOrders {
   private final Set<Long> inStep = new HashSet<>();
   private volatile boolean closing;
 
-  ReplicaOrders(
+  MasterOrders(
       DaemonContext context,
       AdoptedConfigs configs,
       ReplicaLifecycle replicas,
