@@ -53,6 +53,16 @@ public final class FeatureLevel {
         .formatted(what, level, OLDEST_SERVED, TWO_WAYS);
   }
 
+  /**
+   * Fails if a leader reports a level that this software does not serve. Only the leader of an
+   * older version does that: its handshake names no level, and it serves every newer client.
+   */
+  public static void checkServed(int reported) throws Outcome {
+    if (reported < OLDEST_SERVED) {
+      throw new Outcome(ErrorCode.WRONG_VERSION, tooLow("the cluster", of(reported)));
+    }
+  }
+
   /** What a process is told that knows less than the level of its cluster. */
   public static String refusal(int level, int known) {
     return "the cluster is at feature level "

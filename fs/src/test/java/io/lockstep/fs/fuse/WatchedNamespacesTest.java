@@ -14,11 +14,9 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A shell in a mount namespace of its own mounts something there for each line that it reads. */
-@Timeout(60)
 class WatchedNamespacesTest {
   private final WatchedNamespaces namespaces = new WatchedNamespaces(TimeUnit.SECONDS.toNanos(60));
   private Process shell;

@@ -31,6 +31,7 @@ import io.lockstep.tools.machine.Leaving;
 import io.lockstep.tools.machine.Machine;
 import io.lockstep.tools.machine.MachineFile;
 import io.lockstep.tools.machine.MachineMounts;
+import io.lockstep.tools.machine.OwnDisks;
 import io.lockstep.tools.machine.SystemdUnits;
 import io.lockstep.wire.HostPort;
 import io.lockstep.wire.message.JoinToken;
@@ -209,7 +210,7 @@ final class MachineCommands {
         differences.compare("--zone", is.zone(), asked.zone());
       }
       if (typed.compares("--disk") || typed.compares("--no-disk")) {
-        where.joinedMachine().compareDisks(disks, differences);
+        new OwnDisks(where.directory()).compare(disks, differences);
       }
       return differences;
     }

@@ -196,7 +196,7 @@ public final class AdminConnection implements AutoCloseable {
     Request request =
         Request.newBuilder().setClusterStatus(ClusterStatus.getDefaultInstance()).build();
     ClusterStatusReply status = ask(request, timeoutNs).getClusterStatus();
-    Upgrade.checkServed(status.getLevel());
+    FeatureLevel.checkServed(status.getLevel());
     checksLevel = false;
     return status;
   }

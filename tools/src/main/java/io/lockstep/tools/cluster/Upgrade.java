@@ -28,17 +28,6 @@ public final class Upgrade {
   private Upgrade() {}
 
   /**
-   * Fails if a leader reports a level that this software does not serve. Only the leader of an
-   * older version does that: its handshake names no level, and it serves every newer client.
-   */
-  public static void checkServed(int reported) throws Outcome {
-    if (reported < FeatureLevel.OLDEST_SERVED) {
-      throw new Outcome(
-          ErrorCode.WRONG_VERSION, FeatureLevel.tooLow("the cluster", FeatureLevel.of(reported)));
-    }
-  }
-
-  /**
    * Migrates a cluster that is below the oldest served level, and returns the level that it had.
    * Does nothing to another cluster.
    *

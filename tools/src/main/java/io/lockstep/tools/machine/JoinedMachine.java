@@ -15,7 +15,6 @@ import io.lockstep.wire.message.JoinToken;
 import io.lockstep.wire.netty.Credentials;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
@@ -52,37 +51,6 @@ public record JoinedMachine(LocalCluster cluster, Consumer<String> progress) {
 
   private static String kind(String client) {
     return client.isEmpty() ? "a server" : "the client " + client;
-  }
-
-  /** Compares all its disks, in any order, and the classes that were named. */
-  public void compareDisks(List<Path> typed, Differences differences)
-      throws IOException, UserError {
-    Set<String> asked = new TreeSet<>();
-    for (Path each : typed) {
-      GivenDisk disk = GivenDisk.parse(each);
-      Path place = disk.directory();
-      Path real = Files.exists(place) ? place.toRealPath() : place.toAbsolutePath().normalize();
-      asked.add(real.toString());
-      for (String role : storages()) {
-        if (disk.diskClass().isPresent() && place(role).equals(real)) {
-          differences.compare(
-              "the class of " + real,
-              directory().disks().classes().of(role),
-              disk.diskClass().get());
-        }
-      }
-    }
-    Set<String> own = new TreeSet<>();
-    storages().forEach(role -> own.add(place(role).toString()));
-    differences.compare("--disk", String.join(" ", own), String.join(" ", asked));
-  }
-
-  private List<String> storages() {
-    return directory().isClient() ? List.of() : directory().storages();
-  }
-
-  private Path place(String role) {
-    return directory().data(role).getParent();
   }
 
   /** Whether this is a client whose certificate the cluster no longer takes. */

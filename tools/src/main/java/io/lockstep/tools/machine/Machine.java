@@ -89,7 +89,7 @@ public final class Machine {
     Differences differences = new Differences();
     differences.compare("--machine", before.name(), self.name());
     if (!disks.isEmpty()) {
-      new JoinedMachine(cluster, progress).compareDisks(disks, differences);
+      new OwnDisks(directory).compare(disks, differences);
     }
     differences.refuse("this machine has begun a cluster", "repeat the command with those values");
     progress.accept("going on with the unfinished cluster init");

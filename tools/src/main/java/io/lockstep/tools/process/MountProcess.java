@@ -4,6 +4,7 @@ import io.lockstep.core.Agent;
 import io.lockstep.core.AgentThread;
 import io.lockstep.core.DaemonThreads;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.core.Times;
@@ -27,7 +28,6 @@ import io.lockstep.replication.pages.CacheDropper;
 import io.lockstep.replication.pages.WaitingRequests;
 import io.lockstep.replication.session.Awaited;
 import io.lockstep.tools.UserError;
-import io.lockstep.tools.cluster.Upgrade;
 import io.lockstep.tools.config.MountSettings;
 import io.lockstep.tools.config.SecretFile;
 import io.lockstep.tools.metrics.MountSampler;
@@ -349,7 +349,7 @@ public final class MountProcess {
           handover == null
               ? session.open(request(), settings.waitNs(), List.of())
               : openKeptSession(session);
-      Upgrade.checkServed(opened.getLevel());
+      FeatureLevel.checkServed(opened.getLevel());
       return opened;
     } catch (Outcome e) {
       if (e.code() == ErrorCode.ACCESS_DENIED

@@ -207,13 +207,10 @@ public final class Registration {
       return;
     }
     int level = reply.getRegisterDaemon().getLevel();
-    if (level < FeatureLevel.OLDEST_SERVED) {
-      end(new Outcome(ErrorCode.WRONG_VERSION, FeatureLevel.tooLow("the cluster", level)));
-      return;
-    }
     registering = false;
     registrations.onTaken();
     try {
+      FeatureLevel.checkServed(level);
       context.data().joinCluster(reply.getRegisterDaemon().getCluster());
     } catch (Outcome e) {
       stopped = true;
