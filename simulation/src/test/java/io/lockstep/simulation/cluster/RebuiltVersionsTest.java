@@ -53,7 +53,12 @@ class RebuiltVersionsTest {
     try (RebuildCase scene = new RebuildCase(3)) {
       scene.addVersions(1);
       scene.addClones(9);
+      // Otherwise the first heal might end before the others begin.
+      Delays.Delay bytes = scene.delays.delayAnswers((_, request) -> request.hasPullObject());
       scene.drainThird();
+      scene.it.cluster.await("the first bytes", 20, () -> !bytes.late().isEmpty());
+      scene.it.pass(2.5);
+      scene.delays.end(bytes, scene.it);
       scene.awaitDrained();
 
       assertThat(scene.spares.stream().mapToLong(RebuildCase::healedBytes).sum())

@@ -164,12 +164,17 @@ class TurnStepsTest extends SharingCase {
         TurnStepsTest::statLeavesAnOpenFileWithItsWriterAndIsNotCached);
   }
 
-  /** Stamps and post-ops run on timers, and add a step to a few turns. */
+  /**
+   * Stamps and post-ops run on timers, and add a step to a few turns. An entry that a turn shares
+   * with an earlier post-op is not counted, so some turns have one less.
+   */
   private static void assertCosts(int roundTrips, int entries, List<Cost> turns) {
     assertThat(turns).filteredOn(cost -> cost.roundTrips > roundTrips).hasSizeLessThan(3);
     assertThat(turns)
-        .filteredOn(cost -> cost.entries == entries && cost.flushes == 1)
-        .hasSizeGreaterThan(turns.size() * 2 / 3);
+        .filteredOn(cost -> cost.entries <= entries && cost.flushes == 1)
+        .hasSizeGreaterThan(turns.size() * 2 / 3)
+        .filteredOn(cost -> cost.entries == entries)
+        .hasSizeGreaterThan(turns.size() / 2);
   }
 
   private List<Cost> turns(double pauseSeconds, Function<MountNode, Call<?>> turn) {
