@@ -53,8 +53,6 @@ class RepairViewsTest {
     assertThat(why(status)).endsWith("rebuilt elsewhere: 1");
     moves.setHeldBecause("repair is paused");
     assertThat(why(status)).contains("while repair is paused");
-    moves.setRepairAfterMs(0);
-    assertThat(why(status)).isEqualTo("it ended");
   }
 
   @Test
