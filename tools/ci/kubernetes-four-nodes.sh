@@ -87,7 +87,8 @@ scenario_bad_upgrade() {
   # Two volumes leave no machine without a replica.
   admin volume create ballast
   pods=$(machine_pods .metadata.uid)
-  ! deploy "$charts" missing --timeout=20s 2>/dev/null || die "Helm takes the bad upgrade for a good one"
+  # The timeout also applies to the pods that check the feature level. If one were slower, Helm would end before it changes anything.
+  ! deploy "$charts" missing --timeout=20s --no-hooks 2>/dev/null || die "Helm takes the bad upgrade for a good one"
   within 200 "one machine gets the bad image" count_with_is missing 1
   stopped=$(machines_with missing)
   ! is_emptied "$stopped" || die "INCONCLUSIVE: $stopped has no replica to repair"
