@@ -8,25 +8,23 @@ own_git() { [[ -e $top/.git ]] && git -C "$top" "$@" 2>/dev/null; }
 # One commit on each line. The work trees of a clone share this file.
 checked_file() { echo "$(own_git rev-parse --path-format=absolute --git-common-dir)/lockstep-checked"; }
 
-# Each release has passed, and its stored cluster is named after its commit. With `origin`, so has what continuous integration
-# has let into the main branch there.
+# Each release has passed, and its stored cluster is named after its commit.
 passed_commits() {
   basename -s .tar.xz "$top"/tools/src/test/releases/*.tar.xz
-  [[ ${2:-} != origin ]] || own_git merge-base HEAD origin/main || true
-  grep -sxE '[0-9a-f]{40,}' "$1" || true
+  grep -hsxE '[0-9a-f]{40,}' "$@" || true
 }
 
-# newest_passed FILE [origin]: prints the newest ancestor of HEAD that has passed or is in the file, if there is one.
+# newest_passed FILE...: prints the newest ancestor of HEAD that is a release or is in a file, if there is one.
 newest_passed() { grep -m1 -f <(passed_commits "$@" | sed 's/^/^/') <(own_git rev-list --topo-order HEAD) || true; }
 
 # Reads a pom.xml, and prints the versions and options of Error Prone and of the formatter. The profile that switches it off does not count.
 check_settings() { sed -nE '/errorprone=off/d; /errorprone|error_prone|-Xep|google-java-format/p; /spotless-maven-plugin/,/<\/plugin>/p'; }
 
-# last_checked [origin]: prints the newest ancestor of HEAD that has passed, unless the settings of the checks have changed since.
+# Prints the newest ancestor of HEAD that has passed, unless the settings of the checks have changed since.
 # Any other commit would not do: the formatter compares with the merge base, which may never have passed.
 last_checked() {
   local commit
-  commit=$(newest_passed "$(checked_file)" "$@")
+  commit=$(newest_passed "$(checked_file)" "$top/config/checked-commit")
   [[ -n $commit ]] || return 0
   [[ $(own_git show "$commit:pom.xml" | check_settings) != "$(check_settings <"$top/pom.xml")" ]] || echo "$commit"
 }

@@ -57,14 +57,13 @@ class FuseAttributesIT extends MountedCase {
 
   @Test
   @Needs(ROOT)
-  void rootHasTrustedXattrs() throws Exception {
+  void rootHasTrustedAndSecurityXattrs() throws Exception {
     makeClosed("f");
     byte[] file = path(in("f"));
     check("setxattr", C.setxattr(file, path("trusted.overlay.x"), new byte[] {1}, 1, 0));
     assertThat(C.getxattr(file, path("trusted.overlay.x"), new byte[9], 9)).isEqualTo(1);
-    // For another user, the kernel refuses this before it asks the mount.
-    assertThat(errnoOf(() -> check("set", C.setxattr(file, path("security.x"), new byte[1], 1, 0))))
-        .isEqualTo(Posix.EOPNOTSUPP);
+    check("setxattr", C.setxattr(file, path("security.x"), new byte[1], 1, 0));
+    assertThat(C.getxattr(file, path("security.x"), new byte[9], 9)).isEqualTo(1);
   }
 
   @Test

@@ -39,11 +39,9 @@ class CheckedCommitsTest {
   }
 
   @Test
-  void mainOfTheOriginCountsOnlyIfAskedFor() throws Exception {
-    String inClone = "git clone -q . copy$$; top+=/copy$$; ";
-    tree.run("git branch -M main");
-    assertThat(tree.run(inClone + "last_checked")).isEqualTo(release);
-    assertThat(tree.run(inClone + "last_checked origin")).isEqualTo(head);
+  void commitThatTheTreeNamesCountsInEveryClone() throws Exception {
+    commit("mkdir config; git rev-parse HEAD >config/checked-commit");
+    assertThat(tree.run("git clone -q . copy; top+=/copy; last_checked")).isEqualTo(head);
   }
 
   @Test
