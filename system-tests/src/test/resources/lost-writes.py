@@ -145,8 +145,9 @@ def journal():
     db.execute("create table t (n)")
     fill()
     left = os.open(FILE + "-journal", os.O_CREAT | os.O_WRONLY)
-    os.write(left, bytes(100_000))
-    assert error(os.close, left) == errno.ENOSPC
+    # The kernel splits a write from untouched memory, and would turn the report of an early part into a short count.
+    assert os.write(left, b"\0" * 100_000) == 100_000
+    assert (told := error(os.close, left)) == errno.ENOSPC, told
     make_room()
     with contextlib.suppress(sqlite3.OperationalError):
         db.execute("insert into t values (1)")

@@ -5,6 +5,7 @@ import static io.lockstep.linux.Constants.O_RDONLY;
 import static io.lockstep.linux.FileCalls.FILES;
 import static io.lockstep.linux.MountCalls.MOUNTS;
 
+import io.lockstep.core.DaemonThreads;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -127,7 +128,8 @@ final class WatchedNamespaces {
 
   private void publish(Map<Path, Watch> watches) {
     open.set(watches);
-    CompletableFuture.delayedExecutor(keepNs, TimeUnit.NANOSECONDS)
+    CompletableFuture.delayedExecutor(
+            keepNs, TimeUnit.NANOSECONDS, task -> DaemonThreads.start("fuse-held-close", task))
         .execute(() -> {
           if (open.compareAndSet(watches, null)) {
             watches.keySet().forEach(namespace -> close(watches, namespace));
