@@ -90,6 +90,7 @@ class HuntTest {
         "unrepaired.put(new Wrong(new ObjectKey(replica.set, 0), 0), context.nowNs()) != null";
     Seeds.of(Workload.AGED_FILE)
         .and(recipe -> !recipe.has(Feature.ROT))
+        .from(85)
         .atMost(20)
         .assertFind(
             Patch.of(

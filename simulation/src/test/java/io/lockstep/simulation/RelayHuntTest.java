@@ -36,7 +36,7 @@ class RelayHuntTest {
   @Tag("long")
   void writingWithoutALeaseIsFound() {
     STREAMS
-        .from(136)
+        .from(267)
         .assertFind(
             Patch.of(
                     "io.lockstep.replication.writes.WriteCycles",

@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
+@Tag("soak")
 @Needs({ROOT, FUSE})
 class HostNamesIT {
   @Test

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A line of fstab meets a cluster that is not there yet. */
-@Tag("long")
+@Tag("soak")
 @Needs({ROOT, FUSE})
 class LateMountIT extends ClusterCase {
   @Test

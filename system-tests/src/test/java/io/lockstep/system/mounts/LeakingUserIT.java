@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A user opens files and directories until the mount refuses. Another user still works. */
-@Tag("long")
+@Tag("soak")
 @Timeout(Await.TEST_SECONDS)
 @SharedCluster
 @Needs({FUSE, ROOT})

@@ -114,6 +114,7 @@ class MountHelperIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void withoutTheHelperRootMountsAndOthersAreToldToInstallIt() throws Exception {
     String script =
         """
@@ -135,6 +136,7 @@ class MountHelperIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void helperThatCannotBecomeRootIsExplained() throws Exception {
     String script =
         """
@@ -186,6 +188,7 @@ class MountHelperIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void umountNamesOnlyOtherUsersAndWarnsOfAMountThatHadDied() throws Exception {
     String script =
         """

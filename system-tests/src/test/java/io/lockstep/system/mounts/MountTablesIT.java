@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
  * mount namespace with its own fstab and helpers, so nothing of this machine changes.
  */
 @SharedCluster
-@Tag("long")
+@Tag("soak")
 @Needs({ROOT, FUSE, OVERLAYFS})
 class MountTablesIT extends ClusterCase {
   private static final String PRELUDE =

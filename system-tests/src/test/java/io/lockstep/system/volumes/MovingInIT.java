@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Types the commands of docs/moving-in.md. A local directory stands for the old filesystem. */
 @Timeout(Await.TEST_SECONDS)
-@Tag("long")
+@Tag("soak")
 @SharedCluster
 @Needs({ROOT, FUSE})
 class MovingInIT extends ClusterCase {
