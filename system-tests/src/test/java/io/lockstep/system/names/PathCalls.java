@@ -178,7 +178,7 @@ final class PathCalls {
         wrong.merge("exec: " + process, 1, Integer::sum);
       }
     } catch (IOException e) {
-      if (!e.getMessage().contains("error=" + ETXTBSY)) {
+      if (!e.getMessage().contains("error: " + ETXTBSY)) {
         wrong.merge("exec: " + e.getMessage(), 1, Integer::sum);
       }
     }
