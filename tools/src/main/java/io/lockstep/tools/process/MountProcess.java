@@ -352,6 +352,10 @@ public final class MountProcess {
       FeatureLevel.checkServed(opened.getLevel());
       return opened;
     } catch (Outcome e) {
+      if (e.code() == ErrorCode.WRONG_VERSION && inherited == null) {
+        // An open session would block the migration. A successor's may hold unsent work, and stays.
+        session.close();
+      }
       if (e.code() == ErrorCode.ACCESS_DENIED
           && flags.mount().readOnly()
           && !staysReadOnly
