@@ -1,5 +1,6 @@
 package io.lockstep.tools.cli.doctor;
 
+import io.lockstep.core.Phrases;
 import io.lockstep.core.Shell;
 import io.lockstep.fs.fuse.MountTable;
 import java.io.IOException;
@@ -41,23 +42,36 @@ public final class ToolNotes {
   public static List<String> of(Path root) throws IOException {
     ToolNotes notes = new ToolNotes(root, MountTable.read(root.resolve("proc/self/mountinfo")));
     return Stream.of(
-            notes.sync(), notes.updatedb(), notes.containers(), notes.libvirt(), notes.ganesha())
+            notes.sync(/* ofRoot= */ true),
+            notes.sync(/* ofRoot= */ false),
+            notes.updatedb(),
+            notes.containers(),
+            notes.libvirt(),
+            notes.ganesha())
         .flatMap(Optional::stream)
         .toList();
   }
 
-  private Optional<String> sync() {
-    return mounts.stream()
-        .filter(mount -> mount.type().equals(MountTable.LOCKSTEP))
-        .findFirst()
-        .map(mount ->
-            "sync and sync -f do not reach %s: use sync -d %s, or %s"
-                .formatted(
-                    mount.directory(),
-                    Shell.quote(mount.directory()),
-                    mount.owner() == 0
-                        ? "mount it again with feature level 7 and a free loop device"
-                        : "let root mount it"));
+  /** The cure differs by who has mounted, so root's mounts have a note of their own. */
+  private Optional<String> sync(boolean ofRoot) {
+    List<String> missed =
+        mounts.stream()
+            .filter(mount -> mount.type().equals(MountTable.LOCKSTEP))
+            .filter(mount -> (mount.owner() == 0) == ofRoot)
+            .map(MountTable.Row::directory)
+            .distinct()
+            .toList();
+    if (missed.isEmpty()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        "sync and sync -f do not reach %s: use sync -d %s, or %s"
+            .formatted(
+                Phrases.some(missed, ", "),
+                missed.size() == 1 ? Shell.quote(missed.getFirst()) : "on each mount point",
+                ofRoot
+                    ? "mount it again with feature level 7 and a free loop device"
+                    : "let root mount it"));
   }
 
   private Optional<String> updatedb() {

@@ -1,8 +1,8 @@
 package io.lockstep.tools.cli.views;
 
+import io.lockstep.core.Phrases;
 import io.lockstep.core.Shell;
 import io.lockstep.metadata.catalogue.BackupOperations;
-import io.lockstep.tools.cli.output.Age;
 import io.lockstep.tools.cli.output.Finding;
 import io.lockstep.tools.cli.output.Words;
 import io.lockstep.wire.message.BackupRow;
@@ -89,7 +89,7 @@ public final class BackupViews {
                   about,
                   "is overdue",
                   "one is due every "
-                      + Age.text(1000 * row.getEverySeconds())
+                      + Phrases.duration(1000 * row.getEverySeconds())
                       + ", and "
                       + last(row),
                   "on the machine that makes it, see systemctl status lockstep-backup.timer lockstep-backup.service"

@@ -45,6 +45,20 @@ class ToolNotesTest {
   }
 
   @Test
+  void allMountsWithoutALoopDeviceAreNamed() throws IOException {
+    String more =
+        """
+        31 20 0:51 / /a rw - fuse.lockstep oak:/a rw,user_id=1000
+        32 20 0:52 / /b rw - fuse.lockstep oak:/b rw,user_id=0
+        33 20 0:53 / /c rw - fuse.lockstep oak:/c rw,user_id=1000
+        """;
+    assertThat(with("proc/self/mountinfo", MOUNTS.formatted("") + more))
+        .satisfiesExactly(
+            note -> assertThat(note).contains("reach /b: use sync -d /b,", "a free loop device"),
+            note -> assertThat(note).contains("reach /a, /c: use sync -d on each", "let root"));
+  }
+
+  @Test
   void updatedbIsNotedUntilItSkipsTheMount() throws IOException {
     String file = "etc/updatedb.conf";
     assertThat(with(file, "# PRUNEFS=\"fuseblk.lockstep\"\nPRUNEFS=\"nfs fuse.lockstep\"\n"))
