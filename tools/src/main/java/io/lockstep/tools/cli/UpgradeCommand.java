@@ -48,7 +48,7 @@ final class UpgradeCommand implements Callable<Integer> {
   @Override
   public Integer call() throws UserError, Outcome {
     try (AdminConnection connection = cluster.connectToDestroy()) {
-      OptionalInt migrated = Upgrade.maybeMigrate(connection, force);
+      OptionalInt migrated = maybeMigrate(connection);
       int former = migrated.isPresent() ? migrated.getAsInt() : raise(connection);
       print(new UpgradeView(FeatureLevel.HIGHEST, former));
       return 0;
@@ -67,6 +67,18 @@ final class UpgradeCommand implements Callable<Integer> {
           "%s; next: start each process with the new version, or remove it if it is gone for good;"
               + " to see them: lockstep doctor%s",
           e.getMessage(), cluster.words());
+    }
+  }
+
+  private OptionalInt maybeMigrate(AdminConnection connection) throws Outcome, UserError {
+    try {
+      return Upgrade.maybeMigrate(connection, force);
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.CONFLICT) {
+        throw e;
+      }
+      throw UserError.failed(
+          "%s; next: %s%s", e.getMessage(), FeatureLevel.TWO_WAYS, cluster.words());
     }
   }
 

@@ -215,7 +215,14 @@ public final class AdminConnection implements AutoCloseable {
     try {
       ask(Request.newBuilder().setNoteAction(action).build(), NOTE_NS);
     } catch (Outcome e) {
-      System.err.println("lockstep: the history may lack this: " + Shell.oneLine(e.getMessage()));
+      // The advice on upgrading would read as if the command had failed.
+      String why =
+          e.getMessage().endsWith(FeatureLevel.TWO_WAYS)
+              ? "the cluster awaits its upgrade"
+              : e.getMessage();
+      System.err.println(
+          Shell.oneLine(
+              "lockstep: the event history may lack the entry \"%s\": %s".formatted(text, why)));
     }
   }
 

@@ -140,7 +140,7 @@ public final class Quickstart {
         cluster.live(ClusterDirectory.MOUNT).isEmpty()
             && new LocalProcesses(cluster, _ -> {}).mounts().isEmpty();
     try (AdminConnection connection = AdminConnection.open(address)) {
-      if (Upgrade.maybeMigrate(connection, /* force= */ allDead).isPresent()) {
+      if (tryMigrate(connection, allDead)) {
         progress.accept("raised the feature level to " + FeatureLevel.HIGHEST);
       }
     } catch (Outcome e) {
@@ -149,6 +149,19 @@ public final class Quickstart {
       }
       throw UserError.failed(
           "%s; next: lockstep quickstart stop, and repeat this command", e.getMessage());
+    }
+  }
+
+  /** Asks without force first, because only the refusal names the mounts. */
+  private boolean tryMigrate(AdminConnection connection, boolean mayForce) throws Outcome {
+    try {
+      return Upgrade.maybeMigrate(connection, /* force= */ false).isPresent();
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.RESOURCE_BUSY || !mayForce) {
+        throw e;
+      }
+      progress.accept(Shell.oneLine(e.getMessage()) + "; giving up their unsent work");
+      return Upgrade.maybeMigrate(connection, /* force= */ true).isPresent();
     }
   }
 
