@@ -1,11 +1,14 @@
 package io.lockstep.fs.vfs;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.fs.calls.MasterPort;
+import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvStore;
 import io.lockstep.metadata.kv.MemoryKvStore;
+import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.metadata.namespace.Stamp;
 import io.lockstep.wire.Replies;
@@ -56,6 +59,7 @@ public final class MemoryMaster implements MasterPort {
 
   public MemoryMaster() {
     try (KvStore.Batch batch = store.begin()) {
+      batch.put(Keys.of(StoredLevel.TABLE), Keys.numbers(FeatureLevel.OLDEST_SERVED));
       root = namespace.createVolumeRoot(batch, VOLUME, stamp());
       batch.commit();
     }
