@@ -29,6 +29,8 @@ public enum Need {
       "[ -w \"$(findmnt -fnt cgroup2 -o TARGET)/cgroup.procs\" ]"),
   WRITABLE_SYS("a /sys that is not read-only", "[ -w /sys/class/bdi ]"),
   USER_NAMESPACES("the right to make a user namespace", "unshare --user true"),
+  MOUNT_NAMESPACES("the right to mount in a user namespace", "unshare -rm true"),
+  DPKG("Debian's programs for packages", "command -v dpkg-deb"),
   OVERLAYFS(
       "a kernel with overlayfs",
       "unshare --mount mount -t overlay -o lowerdir=/etc:/usr none /usr"),

@@ -1,8 +1,9 @@
 package io.lockstep.fs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.lockstep.core.Need;
+import io.lockstep.core.Needs;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A shell in a mount namespace of its own mounts something there for each line that it reads. */
+@Needs(Need.MOUNT_NAMESPACES)
 class WatchedNamespacesTest {
   private final WatchedNamespaces namespaces = new WatchedNamespaces(TimeUnit.SECONDS.toNanos(60));
   private Process shell;
@@ -27,7 +29,7 @@ class WatchedNamespacesTest {
     String script = "echo; while read -r line; do mount -t tmpfs none \"$0\"; echo; done";
     shell = new ProcessBuilder("unshare", "-rm", "sh", "-c", script, top.toString()).start();
     process = Path.of("/proc/" + shell.pid());
-    assumeTrue(shell.getInputStream().read() == '\n', "this user may make no namespaces");
+    assertThat(shell.getInputStream().read()).isEqualTo('\n');
   }
 
   @AfterEach

@@ -1,10 +1,10 @@
 package io.lockstep.tools.verify;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.lockstep.core.FeatureLevel;
-import java.nio.file.Files;
+import io.lockstep.core.Need;
+import io.lockstep.core.Needs;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -109,8 +109,8 @@ class CheckLevelTest {
   }
 
   @Test
+  @Needs(Need.DPKG)
   void dpkgKeepsTheOldPackageUntilItsProcessesHaveEnded() throws Exception {
-    assumeTrue(Files.exists(Path.of("/usr/bin/dpkg-deb")));
     String said =
         run(
             """
