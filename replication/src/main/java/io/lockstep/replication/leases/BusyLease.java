@@ -115,7 +115,7 @@ public final class BusyLease {
   void end(long lease) {
     if (time.isBusy(lease)) {
       if (usesBeforeHold != null) {
-        time.onHeld(pages.uses() > usesBeforeHold);
+        time.onHeld(pages.uses() > usesBeforeHold, session.nowNs());
       }
       time.end();
       recall = null;

@@ -28,6 +28,9 @@ final class HoldingTime {
   private static final long QUIET_MIN_NS = TimeUnit.MILLISECONDS.toNanos(10);
   private static final int SKIPS_MAX = 16;
 
+  /** The longest run of skips lasts at least this long: 16 turns may take less than one hold. */
+  private static final long SKIP_NS = TimeUnit.SECONDS.toNanos(1);
+
   private enum FirstTransfer {
     /** No bytes were sent or asked for under this lease. */
     AHEAD,
@@ -45,6 +48,9 @@ final class HoldingTime {
 
   private int nextSkips = 1;
 
+  /** For the same reason, no lease that is asked for before this time is busy. */
+  private long skipUntilNs;
+
   /** The busy lease; 0 = none. */
   private long lease;
 
@@ -56,12 +62,13 @@ final class HoldingTime {
 
   HoldingTime(long nowNs) {
     soonUntilNs = nowNs;
+    skipUntilNs = nowNs;
   }
 
   /** Decides before the grant, because the recall may overtake it. */
   void onAsked(long asked, Mode askedMode, long nowNs) {
     boolean soon = soonUntilNs - nowNs > 0;
-    lease = soon && skips == 0 ? asked : 0;
+    lease = soon && skips == 0 && nowNs - skipUntilNs >= 0 ? asked : 0;
     skips = Math.max(0, skips - 1);
     mode = askedMode;
     askedNs = nowNs;
@@ -92,8 +99,9 @@ final class HoldingTime {
   }
 
   /** Programs that wait for each other gain nothing from holding, so it is tried ever less. */
-  void onHeld(boolean servedCalls) {
+  void onHeld(boolean servedCalls, long nowNs) {
     skips = servedCalls ? 0 : nextSkips;
+    skipUntilNs = skips == SKIPS_MAX ? nowNs + SKIP_NS : nowNs;
     nextSkips = servedCalls ? 1 : Math.min(2 * nextSkips, SKIPS_MAX);
   }
 

@@ -77,6 +77,25 @@ class TurnStepsTest extends SharingCase {
   }
 
   @Test
+  void readerThatFollowsEachWriteLosesLittleToHolds() {
+    start(2, MS / 4);
+    Files writes = writer.vfs().files();
+    long written = on(writer, () -> openByName(writer));
+    long read = on(reader, () -> open(inode, OpenMode.READ));
+    long startNs = nowNs();
+    int turns = 0;
+    int slow = 0;
+    for (; nowNs() - startNs < 3000 * MS; turns++) {
+      long turnNs = nowNs();
+      on(writer, () -> writes.write(written, 0, ByteBuffer.allocate(1), false));
+      on(reader, () -> reader.vfs().files().read(read, 0, ByteBuffer.allocate(1)));
+      slow += nowNs() - turnNs > 10 * MS ? 1 : 0;
+    }
+    assertThat(slow).isBetween(1, 20);
+    assertThat(turns).isGreaterThan(1000);
+  }
+
+  @Test
   void statLeavesAnOpenFileWithItsWriterAndIsNotCached() {
     start(2, MS);
     long handle = on(writer, () -> openByName(writer));
@@ -149,9 +168,18 @@ class TurnStepsTest extends SharingCase {
   @Tag("long")
   void holdingInVainEachTimeIsCaught() {
     assertCaught(
-        Patch.of(HOLDING_TIME, "soon && skips == 0", "soon"),
+        Patch.of(HOLDING_TIME, "skips = servedCalls ? 0 : nextSkips;", ""),
         TurnStepsTest::new,
         TurnStepsTest::programsThatWaitForEachOtherSeldomWaitForAHold);
+  }
+
+  @Test
+  @Tag("long")
+  void holdingInVainAfterSixteenTurnsIsCaught() {
+    assertCaught(
+        Patch.of(HOLDING_TIME, "nowNs + SKIP_NS", "nowNs"),
+        TurnStepsTest::new,
+        TurnStepsTest::readerThatFollowsEachWriteLosesLittleToHolds);
   }
 
   @Test
