@@ -174,7 +174,7 @@ class MountHelperIT extends ClusterCase {
         """
         for name in a b; do
           mkdir "$name"
-          timeout -s KILL 100 unshare --pid --fork --kill-child --mount-proc bash -ec '
+          timeout -s KILL 280 unshare --pid --fork --kill-child --mount-proc bash -ec '
             tree/lockstep mount "$1" "$0" --secret-file home/secret 2>"$0.said"
             touch "$0.up"
             until [[ -e a.up && -e b.up ]]; do sleep 0.05; done

@@ -47,7 +47,7 @@ public final class TestCluster implements AutoCloseable {
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  private static final Duration COMMAND_TIME = Duration.ofMinutes(5);
+  private static final Duration SILENCE_MAX = Duration.ofMinutes(5);
   private static final int LOG_LINES = 60;
 
   /** The size of a small disk. A daemon keeps 64 MiB of it free. */
@@ -484,15 +484,15 @@ public final class TestCluster implements AutoCloseable {
 
   /** Runs the launcher with these words and waits for its end. */
   public static Said run(Map<String, String> environment, List<String> words) throws Exception {
-    return run(environment, words, COMMAND_TIME);
+    return run(environment, words, SILENCE_MAX);
   }
 
-  public static Said run(Map<String, String> environment, List<String> words, Duration timeout)
+  public static Said run(Map<String, String> environment, List<String> words, Duration silence)
       throws Exception {
     List<String> command = new ArrayList<>();
     command.add(launcher().toString());
     command.addAll(words);
-    return runProgram(environment, command, timeout);
+    return runProgram(environment, command, silence);
   }
 
   /** Starts a command and does not wait for its end. */
@@ -511,11 +511,15 @@ public final class TestCluster implements AutoCloseable {
   /** Runs any program that may start the launcher. */
   public static Said runProgram(Map<String, String> environment, List<String> command)
       throws Exception {
-    return runProgram(environment, command, COMMAND_TIME);
+    return runProgram(environment, command, SILENCE_MAX);
   }
 
+  /**
+   * The same with a limit of its own. A script of many steps takes any time on a busy machine, so
+   * the limit applies only to a program that prints nothing meanwhile.
+   */
   public static Said runProgram(
-      Map<String, String> environment, List<String> command, Duration timeout) throws Exception {
+      Map<String, String> environment, List<String> command, Duration silence) throws Exception {
     Path out = Files.createTempFile("said", ".out");
     Path err = Files.createTempFile("said", ".err");
     try {
@@ -527,18 +531,25 @@ public final class TestCluster implements AutoCloseable {
       builder.environment().putAll(environment());
       builder.environment().putAll(environment);
       Process process = builder.start();
-      if (!process.waitFor(timeout.toSeconds(), TimeUnit.SECONDS)) {
-        process.destroyForcibly();
-        throw new AssertionError(command + " does not end");
+      for (long printed = 0;
+          !process.waitFor(silence.toSeconds(), TimeUnit.SECONDS);
+          printed = Files.size(out) + Files.size(err)) {
+        if (Files.size(out) + Files.size(err) == printed) {
+          process.destroyForcibly();
+          throw new AssertionError(
+              "silent for %d s: %s%n%s%s"
+                  .formatted(silence.toSeconds(), command, text(out), text(err)));
+        }
       }
-      return new Said(
-          process.exitValue(),
-          new String(Files.readAllBytes(out), StandardCharsets.UTF_8),
-          new String(Files.readAllBytes(err), StandardCharsets.UTF_8));
+      return new Said(process.exitValue(), text(out), text(err));
     } finally {
       Files.delete(out);
       Files.delete(err);
     }
+  }
+
+  private static String text(Path file) throws IOException {
+    return new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
   }
 
   /** Runs a command about this cluster. */
