@@ -14,6 +14,8 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
+import everyday
+
 TOP = Path(__file__).resolve().parents[2]
 ENDINGS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 T = TypeVar("T")
@@ -90,6 +92,11 @@ def install_for(workloads: str) -> None:
         install("need has_postgres postgresql")
     if {"sharing", "web_farm", "copies"} & set(workloads.split(",")):
         install('need "has php" php-cli; need has_rsync rsync')
+    if {"everyday", *everyday.WORKLOADS} & set(workloads.split(",")):
+        install('need has_git git; need has_rsync rsync; need has_setfattr attr; need has_make make; need "has as" binutils')
+    if {"everyday", "everyday_links"} & set(workloads.split(",")) and not (everyday.PNPM_HOME / "node_modules/.bin/pnpm").exists():
+        print(f"installing pnpm {everyday.PNPM_VERSION} into {everyday.PNPM_HOME}", file=sys.stderr)
+        install(f"install_nodejs; npm install --silent --prefix {shlex.quote(str(everyday.PNPM_HOME))} pnpm@{everyday.PNPM_VERSION}")
 
 
 def other_launcher(tree: str) -> list[str]:

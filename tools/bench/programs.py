@@ -9,6 +9,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from commands import run
+from everyday import PNPM_HOME
 
 SERVERS = re.compile(r"java|gluster|mfs|ceph|bindfs")
 CODE = re.compile(r"\.(jar|jsa|so[.\d]*)$|/lib/modules$|^/usr/s?bin/")
@@ -27,7 +28,8 @@ def _of_servers() -> set[str]:
 
 def _of_workloads() -> set[str]:
     names = (sys.executable, "fio", "tar", "ls", "rm", "find", "cat", "sh", "git", "grep", "tail", "cp", "rsync", "php")
-    tools = [path for name in names if (path := shutil.which(name))]
+    more = ("mv", "chown", "touch", "setfattr", "make", "as", "ar", f"{PNPM_HOME}/node_modules/.bin/pnpm")
+    tools = [path for name in names + more if (path := shutil.which(name))]
     tools += map(str, Path("/usr/lib/postgresql").glob("*/bin/postgres"))
     return {*tools, *re.findall(r"=> (/\S+)", run("ldd", *tools, check=False))}
 
