@@ -37,6 +37,21 @@ class CacheWatchTest {
     LINK_COUNT(
         "link count from the cache",
         Patch.of("io.lockstep.fs.names.LeasedNames", "attributes.getNlink() != 1", "false")),
+    XATTRS(
+        "(xattr|ctime) from the cache",
+        Patch.of(
+            "io.lockstep.metadata.namespace.AffectedDirectories",
+            "case SET_XATTR -> attributes(rows.inode(mutation.getSetXattr().getInode()));",
+            "")),
+    ABSENT_XATTRS(
+        "xattr from",
+        Patch.of("io.lockstep.metadata.namespace.Rows", "shown, inode.xattrBytes(),", "shown, 0,")),
+    TARGET(
+        "target from",
+        Patch.of(
+            "io.lockstep.fs.vfs.WriteBehind",
+            "made, 0, asked.getSymlinkTarget()",
+            "made, 0, asked.getName()")),
     NAMES(
         "name from the cache",
         Patch.of("io.lockstep.fs.names.MutationResults", "known.listing = null;", "")),

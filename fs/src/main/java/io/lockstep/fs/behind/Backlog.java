@@ -41,6 +41,8 @@ public final class Backlog {
       case WALK -> concerns(batch, question.getWalk());
       case READ_DIRECTORY -> batch.directories.contains(question.getReadDirectory().getInode());
       case OPEN_INODE -> batch.inodes.contains(question.getOpenInode().getInode());
+      case GET_XATTR -> batch.inodes.contains(question.getGetXattr().getInode());
+      case LIST_XATTR -> batch.inodes.contains(question.getListXattr().getInode());
       case CLOSE_INODES ->
           question.getCloseInodes().getInodesList().stream().anyMatch(batch.inodes::contains);
       default -> true;

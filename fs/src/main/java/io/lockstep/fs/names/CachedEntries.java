@@ -51,7 +51,7 @@ public final class CachedEntries {
 
   private long evictedNames;
   private int slots;
-  private int aclBytesMax;
+  private int extraBytesMax;
   private long sizeBytes = EMPTY_BYTES;
 
   int count() {
@@ -59,12 +59,14 @@ public final class CachedEntries {
   }
 
   long sizeBytes() {
-    return sizeBytes + (described.size() + 1L) * aclBytesMax;
+    return sizeBytes + (described.size() + 1L) * extraBytesMax;
   }
 
-  /** Files of one directory usually inherit the same list, so the longest counts for each. */
-  void onAcl(int bytes) {
-    aclBytesMax = Math.max(aclBytesMax, bytes);
+  /**
+   * ACLs and targets of links. Those of one directory are alike, so the longest counts for each.
+   */
+  void onExtras(int bytes) {
+    extraBytesMax = Math.max(extraBytesMax, bytes);
   }
 
   /** How often names of existing entries were evicted, or may have been added elsewhere. */

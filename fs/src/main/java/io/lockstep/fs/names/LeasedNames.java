@@ -389,7 +389,7 @@ public final class LeasedNames {
       files.put(attributes.getInode(), file);
       if (covered) {
         keepUnpacked(file, attributes);
-        countAcls(directory, attributes);
+        countExtras(directory, attributes);
       }
     }
   }
@@ -401,15 +401,16 @@ public final class LeasedNames {
     }
     directory.own = own;
     if (own != null) {
-      countAcls(directory, own);
+      countExtras(directory, own);
     }
   }
 
-  private void countAcls(Directory directory, Attributes kept) {
-    int bytes = kept.getAccessAcl().size() + kept.getDefaultAcl().size();
+  private void countExtras(Directory directory, Attributes kept) {
+    int bytes =
+        kept.getAccessAcl().size() + kept.getDefaultAcl().size() + kept.getSymlinkTarget().size();
     if (bytes > 0 && isLive(directory)) {
       sizeBytes -= directory.entries.sizeBytes();
-      directory.entries.onAcl(bytes);
+      directory.entries.onExtras(bytes);
       sizeBytes += directory.entries.sizeBytes();
     }
   }

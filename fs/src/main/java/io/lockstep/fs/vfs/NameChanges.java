@@ -227,8 +227,9 @@ final class NameChanges {
         Attributes linked = reply.getAttributes().getAttributes();
         cache.onMade(pending, asked.getNewParent(), asked.getNewName(), linked, grant);
       }
-      case SET_ATTRIBUTES -> cache.onChanged(pending, reply.getAttributes().getAttributes(), grant);
-      case SET_XATTR, REMOVE_XATTR, MARK_READ -> cache.onChanged(pending);
+      case SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR ->
+          cache.onChanged(pending, reply.getAttributes().getAttributes(), grant);
+      case MARK_READ -> cache.onChanged(pending);
       default -> throw Check.unreachable("%s is no change of names", request.getBodyCase());
     }
   }

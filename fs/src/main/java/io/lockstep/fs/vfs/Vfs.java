@@ -255,9 +255,13 @@ public final class Vfs implements AutoCloseable {
     if (SnapshotTree.isLatest(inode)) {
       return lookups.snapshots().readLatest(inode);
     }
-    ReadLink read = ReadLink.newBuilder().setInode(SnapshotTree.plain(inode)).build();
-    Request.Builder query = SnapshotTree.query(inode).setReadLink(read);
-    ByteString target = master.ask(query.build()).getReadLink().getTarget();
+    Attributes known = names.attributes(inode);
+    ByteString target = known == null ? ByteString.EMPTY : known.getSymlinkTarget();
+    if (target.isEmpty()) {
+      ReadLink read = ReadLink.newBuilder().setInode(SnapshotTree.plain(inode)).build();
+      Request.Builder query = SnapshotTree.query(inode).setReadLink(read);
+      target = master.ask(query.build()).getReadLink().getTarget();
+    }
     if (!target.isValidUtf8()) {
       binaryLinks.increment();
     }

@@ -174,6 +174,9 @@ final class WriteBehind {
         Inodes.empty(queued.inode(), parent.getVolume(), asked.getType(), timeOf(change));
     Inodes.fill(made, asked, parent, queued.set());
     Inodes.maybeSetBirth(made, master.level());
+    if (master.level() >= FeatureLevel.SEVENTH) {
+      Inodes.describe(made, 0, asked.getSymlinkTarget());
+    }
     if (proposal != null) {
       contents.onCreated(newFile(made.build(), proposal, queued));
     }

@@ -16,14 +16,15 @@ import io.lockstep.wire.message.RemoveXattr;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetXattr;
+import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and changes extended attributes: those in {@code user.}, {@code trusted.} and {@code
- * security.} at the master, and each {@link InlineXattr} like any attribute. Other names fail with
- * NOT_SUPPORTED, without a message. Immutable.
+ * security.} at the master, and each {@link InlineXattr} like any attribute. An inode that is known
+ * to have none needs no message. Other names fail with NOT_SUPPORTED, without a message. Immutable.
  */
 final class XattrCalls {
   private static final ByteString USER = ByteString.copyFromUtf8("user.");
@@ -67,11 +68,16 @@ final class XattrCalls {
       ErrorCode code = name.equals(SELINUX) ? ErrorCode.NOT_SUPPORTED : ErrorCode.NO_ATTRIBUTE;
       throw new Outcome(code, "no such extended attribute");
     }
-    if (SnapshotTree.isLatest(inode)) {
+    if (SnapshotTree.isLatest(inode) || isKnownToLackAll(inode)) {
       return present(ByteString.EMPTY);
     }
     GetXattr get = GetXattr.newBuilder().setInode(SnapshotTree.plain(inode)).setName(name).build();
     return master.ask(SnapshotTree.query(inode).setGetXattr(get).build()).getGetXattr().getValue();
+  }
+
+  private boolean isKnownToLackAll(long inode) {
+    Attributes known = lookups.cachedAttributes(inode);
+    return known != null && Inodes.lacksXattrs(known);
   }
 
   private ByteString value(long inode, InlineXattr inline) throws Outcome {
@@ -89,13 +95,14 @@ final class XattrCalls {
 
   List<ByteString> list(Caller caller, long inode) throws Outcome {
     ListXattr list = ListXattr.newBuilder().setInode(SnapshotTree.plain(inode)).build();
+    Attributes found = lookups.attributes(inode);
     Reply reply =
-        lookups.snapshots().lacksXattrs(inode)
+        Inodes.lacksXattrs(found) || lookups.snapshots().lacksXattrs(inode)
             ? Replies.OK
             : master.ask(SnapshotTree.query(inode).setListXattr(list).build());
     List<ByteString> names = new ArrayList<>(reply.getListXattr().getNamesList());
     names.removeIf(name -> caller.getUid() != 0 && name.startsWith(TRUSTED));
-    Attributes found = lookups.attributes(inode);
+
     for (InlineXattr inline : InlineXattr.values()) {
       if (!inline.in(found).isEmpty()) {
         names.add(inline.key);

@@ -18,9 +18,9 @@ final class CommonReplies {
     return Replies.failure(code, message);
   }
 
-  static Reply attributes(Inode inode) {
+  static Reply attributes(Rows rows, Inode inode) {
     return Reply.newBuilder()
-        .setAttributes(AttributesReply.newBuilder().setAttributes(inode.attributes()))
+        .setAttributes(AttributesReply.newBuilder().setAttributes(rows.shown(inode)))
         .build();
   }
 

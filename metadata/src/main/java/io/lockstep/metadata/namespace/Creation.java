@@ -105,7 +105,7 @@ final class Creation {
     }
     inode.setNlink(inode.nlink() + 1);
     inode.changedAt(change.now());
-    return CommonReplies.attributes(inode);
+    return CommonReplies.attributes(change.rows(), inode);
   }
 
   private static ErrorCode checkTarget(CreateInode asked) {
@@ -212,10 +212,12 @@ final class Creation {
     return made;
   }
 
-  private static Reply answer(Inode inode, boolean created) {
+  private Reply answer(Inode inode, boolean created) {
     return Reply.newBuilder()
         .setCreateInode(
-            CreateInodeReply.newBuilder().setAttributes(inode.attributes()).setCreated(created))
+            CreateInodeReply.newBuilder()
+                .setAttributes(change.rows().shown(inode))
+                .setCreated(created))
         .build();
   }
 }

@@ -139,7 +139,9 @@ public final class Namespace {
     if (code.isOk() && asked.getLayout().getCut()) {
       new SegmentTruncation(change, inode).cut();
     }
-    return code.isOk() ? CommonReplies.attributes(inode) : CommonReplies.refused(code);
+    return code.isOk()
+        ? CommonReplies.attributes(change.rows(), inode)
+        : CommonReplies.refused(code);
   }
 
   private static Reply markRead(Change change, MarkRead asked) {
@@ -193,6 +195,13 @@ public final class Namespace {
   public Attributes attributes(KvReader state, long inode) {
     Inode found = new Rows(state).inode(inode);
     return found == null ? null : found.attributes();
+  }
+
+  /** The same as a mount gets them. */
+  public @Nullable Attributes shown(KvReader state, long inode) {
+    Rows rows = new Rows(state);
+    Inode found = rows.inode(inode);
+    return found == null ? null : rows.shown(found);
   }
 
   /** The attributes of what has this name, or null. */

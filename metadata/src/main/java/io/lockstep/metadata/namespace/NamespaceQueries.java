@@ -46,7 +46,7 @@ final class NamespaceQueries {
     Inode inode = rows.inode(asked.getInode());
     return inode == null || inode.isSegment()
         ? CommonReplies.refused(ErrorCode.NOT_FOUND)
-        : CommonReplies.attributes(inode);
+        : CommonReplies.attributes(rows, inode);
   }
 
   Reply readLink(ReadLink asked) {
@@ -81,7 +81,7 @@ final class NamespaceQueries {
         code = here == null ? ErrorCode.NOT_FOUND : ErrorCode.OK;
       }
       if (code.isOk()) {
-        found.addFound(here.attributes());
+        found.addFound(rows.shown(here));
       }
     }
     Reply reply = Reply.newBuilder().setCode(code.number()).setWalk(found).build();
@@ -148,7 +148,7 @@ final class NamespaceQueries {
     if (withAttributes) {
       Inode inode = rows.inode(dentry.inode());
       entry
-          .setAttributes(inode.attributes())
+          .setAttributes(rows.shown(inode))
           .setLacksXattrs(state instanceof SnapshotView && inode.xattrBytes() == 0);
     }
     return entry.build();

@@ -194,7 +194,8 @@ final class Renaming {
   }
 
   private Reply answer() {
-    RenameEntryReply.Builder reply = RenameEntryReply.newBuilder().setMoved(source.attributes());
+    RenameEntryReply.Builder reply =
+        RenameEntryReply.newBuilder().setMoved(change.rows().shown(source));
     if (target != null) {
       reply.setReplaced(target.attributes());
     }

@@ -1,8 +1,12 @@
 package io.lockstep.metadata.namespace;
 
 import com.google.protobuf.ByteString;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.metadata.kv.StoredLevel;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -19,6 +23,9 @@ final class Rows {
 
   private final KvReader state;
 
+  /** 0 until it is needed. */
+  private int level;
+
   Rows(KvReader state) {
     this.state = state;
   }
@@ -27,6 +34,23 @@ final class Rows {
   Inode inode(long id) {
     byte[] value = state.get(KeyLayout.inode(id));
     return value == null ? null : Inode.decode(value);
+  }
+
+  int level() {
+    if (level == 0) {
+      level = StoredLevel.of(state);
+    }
+    return level;
+  }
+
+  /** The attributes for a mount, with all else that a lease on a directory covers (P14). */
+  Attributes shown(Inode inode) {
+    if (state instanceof SnapshotView || level() < FeatureLevel.SEVENTH) {
+      return inode.attributes();
+    }
+    Attributes.Builder shown = inode.attributes().toBuilder();
+    Inodes.describe(shown, inode.xattrBytes(), inode.symlinkTarget());
+    return shown.build();
   }
 
   /** The entry, or null. */

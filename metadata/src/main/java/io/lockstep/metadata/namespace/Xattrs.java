@@ -80,7 +80,7 @@ final class Xattrs {
       inode.change().setSecurityXattrs(true);
     }
     inode.changedAt(change.now());
-    return CommonReplies.attributes(inode);
+    return CommonReplies.attributes(change.rows(), inode);
   }
 
   /** See {@link Namespace#xattrGrowth}. */
@@ -139,7 +139,7 @@ final class Xattrs {
     change.transaction().delete(key);
     inode.addXattrBytes(-name.size() - 1, -name.size() - 1 - old.length);
     inode.changedAt(change.now());
-    return CommonReplies.attributes(inode);
+    return CommonReplies.attributes(change.rows(), inode);
   }
 
   private static ErrorCode checkName(ByteString name) {

@@ -93,7 +93,7 @@ final class ContentCalls {
 
   private boolean tryFind(Place place) throws Outcome {
     Node found = program.lookup(place);
-    file = found == null || found.isDirectory ? null : found;
+    file = found != null && found.isRegular() ? found : null;
     return file != null;
   }
 

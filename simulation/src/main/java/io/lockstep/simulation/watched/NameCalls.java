@@ -2,15 +2,25 @@ package io.lockstep.simulation.watched;
 
 import static io.lockstep.simulation.watched.Program.ROOT;
 
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.RenameMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.simulation.watched.Node.Place;
+import java.util.Optional;
 import java.util.Random;
 
-/** The calls of a program that change names and modes. Confined to its fiber. */
+/**
+ * The calls of a program that change names, modes and extended attributes. Confined to its fiber.
+ */
 final class NameCalls {
+  /** Any type of inode may have it. */
+  static final ByteString XATTR = ByteString.copyFromUtf8("trusted.x");
+
+  private static final int LONG_TARGET_BYTES = 300;
+
   private final Program program;
   private final Vfs vfs;
   private final Random chance;
@@ -35,6 +45,59 @@ final class NameCalls {
             program.scene.add(made);
           });
     }
+  }
+
+  void symlink(Place place) throws Outcome {
+    if (place.node() == null) {
+      Node made = program.stage.newSymlink(chance.nextInt(8) == 0 ? LONG_TARGET_BYTES : 0);
+      new ModelledCall(program, "symlink " + place + " as " + made.label)
+          .names(place, made)
+          .maybeBehind()
+          .tryRun(() -> {
+            made.inode =
+                vfs.symlink(ROOT, place.directory().inode, place.name(), made.target).getInode();
+            program.scene.add(made);
+          });
+    }
+  }
+
+  /** Sets or removes the extended attribute, or tries that in a way that must fail. */
+  void changeXattr(Node node) throws Outcome {
+    boolean present = node.xattr.newest().isPresent();
+    boolean removes = chance.nextInt(present ? 2 : 8) == 0;
+    boolean create = !removes && chance.nextInt(4) == 0;
+    boolean replace = !removes && !create && chance.nextInt(4) == 0;
+    ByteString value = ByteString.copyFromUtf8(Integer.toString(chance.nextInt(10_000)));
+    Program.Call call =
+        removes
+            ? () -> vfs.removeXattr(ROOT, node.inode, XATTR)
+            : () -> vfs.setXattr(ROOT, node.inode, XATTR, value, create, replace);
+    ModelledCall change =
+        new ModelledCall(program, (removes ? "remove" : "set") + " the xattr of " + node);
+    if (present ? create : removes || replace) {
+      program.unlessRemoved(
+          node, () -> change.keeps(node.xattr).tryRun(() -> expectRefusal(node, call)));
+    } else {
+      change
+          .touches(node)
+          .sets(node.xattr, removes ? Optional.empty() : Optional.of(value))
+          .maybeBehind();
+      program.unlessRemoved(node, () -> change.tryRun(call));
+    }
+  }
+
+  private void expectRefusal(Node node, Program.Call call) throws Outcome {
+    Witness witness = program.witness("a change that succeeds");
+    boolean present = node.xattr.newest().isPresent();
+    try {
+      call.run();
+    } catch (Outcome e) {
+      if (e.code() == (present ? ErrorCode.EXISTS : ErrorCode.NO_ATTRIBUTE)) {
+        return;
+      }
+      throw e;
+    }
+    witness.xattrListed(node, !present);
   }
 
   void remove(Place place, Node node) throws Outcome {
@@ -94,6 +157,9 @@ final class NameCalls {
 
   /** Sometimes sets the mode that the node has, as tar does. */
   void chmod(Node node) throws Outcome {
+    if (!node.target.isEmpty()) {
+      return;
+    }
     int mode = chance.nextInt(4) == 0 ? node.mode.newest() : chance.nextInt(01000);
     ModelledCall change =
         new ModelledCall(program, "chmod " + node + " to " + mode)

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** The model of one file or directory. Confined to the simulation. */
+/** The model of one file, symbolic link or directory. Confined to the simulation. */
 final class Node {
   /** A name in a directory, and what it leads to. Confined to the simulation. */
   record Place(Node directory, ByteString name, Timeline<Optional<Node>> target) {
@@ -23,6 +23,13 @@ final class Node {
 
   final String label;
   final boolean isDirectory;
+
+  /** Empty unless it is a symbolic link. */
+  final ByteString target;
+
+  /** The value of {@link NameCalls#XATTR}. */
+  final Timeline<Optional<ByteString>> xattr = new Timeline<>(Optional.empty());
+
   final Timeline<Content> content = new Timeline<>(Content.EMPTY);
   final Timeline<Integer> mode;
   final Timeline<Integer> links;
@@ -36,15 +43,20 @@ final class Node {
   /** 0 until the call that creates it has returned. */
   long inode;
 
-  Node(String label, boolean isDirectory) {
+  Node(String label, boolean isDirectory, ByteString target) {
+    this.target = target;
     this.label = label;
     this.isDirectory = isDirectory;
-    this.mode = new Timeline<>(0700);
+    this.mode = new Timeline<>(target.isEmpty() ? 0700 : 0777);
     this.links = new Timeline<>(isDirectory ? 2 : 1);
   }
 
   List<Fact> facts() {
-    return List.of(content, mode, links, atime, mtime, ctime);
+    return List.of(content, mode, links, xattr, atime, mtime, ctime);
+  }
+
+  boolean isRegular() {
+    return !isDirectory && target.isEmpty();
   }
 
   boolean isRemoved() {

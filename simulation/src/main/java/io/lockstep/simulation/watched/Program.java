@@ -1,5 +1,6 @@
 package io.lockstep.simulation.watched;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.Vfs;
@@ -10,6 +11,7 @@ import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.DirectoryEntry;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
@@ -96,6 +98,30 @@ final class Program {
         mount.kernel(() -> {}).statWithoutPages(node.inode, () -> mount.fibers().sleep(delayNs)));
   }
 
+  /** Asks what {@code cp -a} asks beside {@link #stat}. */
+  private void inspect(Node node) throws Outcome {
+    if (!node.target.isEmpty()) {
+      witness("readlink").target(node, vfs.readLink(node.inode));
+    }
+    if (chance.nextBoolean()) {
+      witness("listxattr")
+          .xattrListed(node, vfs.listXattr(ROOT, node.inode).contains(NameCalls.XATTR));
+    } else {
+      witness("getxattr").xattr(node, xattr(node));
+    }
+  }
+
+  private Optional<ByteString> xattr(Node node) throws Outcome {
+    try {
+      return Optional.of(vfs.getXattr(node.inode, NameCalls.XATTR));
+    } catch (Outcome e) {
+      if (e.code() != ErrorCode.NO_ATTRIBUTE) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
   /** As {@code ls -l}. */
   void list(Node directory) throws Outcome {
     stat(directory);
@@ -118,7 +144,16 @@ final class Program {
       Node node = lookup(place);
       if (node != null) {
         unlessRemoved(node, () -> stat(node));
+        unlessRemoved(node, () -> inspect(node));
       }
+    }
+  }
+
+  /** Asks about the node, though its name may not have been looked up since it changed. */
+  void inspectAny() throws Outcome {
+    Node node = anyPlace().node();
+    if (node != null && node.inode != 0) {
+      unlessRemoved(node, () -> inspect(node));
     }
   }
 

@@ -21,13 +21,15 @@ final class Script {
 
   void run() throws Outcome {
 
-    switch (chance.nextInt(17)) {
+    switch (chance.nextInt(20)) {
       case 0, 1, 2, 3, 4 -> new ContentCalls(program).edit(program.anyPlace());
       case 5, 6, 7 -> new ContentCalls(program).follow(program.anyPlace());
       case 8, 9 -> program.list(program.anyPlace().directory());
       case 10 -> unpack();
       case 11 -> new ContentCalls(program).changeByName(program.anyPlace());
       case 12 -> linkForAWhile();
+      case 13 -> replaceSymlink();
+      case 14 -> program.inspectAny();
       default -> changeAny();
     }
   }
@@ -40,10 +42,11 @@ final class Script {
     } else if (node.isDirectory) {
       names.remove(place, node);
     } else {
-      switch (chance.nextInt(8)) {
+      switch (chance.nextInt(10)) {
         case 0, 1 -> names.remove(place, node);
         case 2, 3 -> names.link(node, program.anyPlace());
         case 4 -> names.chmod(chance.nextInt(4) == 0 ? place.directory() : node);
+        case 5, 6 -> names.changeXattr(chance.nextInt(4) == 0 ? place.directory() : node);
         default -> names.rename(place, node, program.anyPlace());
       }
     }
@@ -64,6 +67,19 @@ final class Script {
       program.mount.fibers().sleep(chance.nextLong(LINK_NS_MAX));
       program.pause();
       clear(to);
+    }
+  }
+
+  /** As {@code ln -sf} does, in either of its ways. */
+  private void replaceSymlink() throws Outcome {
+    Place place = program.anyPlace();
+    clear(place);
+    program.hurry();
+    names.symlink(place);
+    Node link = place.node();
+    if (link != null && link.inode != 0 && !link.isDirectory && chance.nextBoolean()) {
+      program.pause();
+      names.rename(place, link, program.anyPlace());
     }
   }
 
@@ -92,10 +108,10 @@ final class Script {
   }
 
   private void make(Place place) throws Outcome {
-    if (chance.nextInt(6) > 0) {
-      new ContentCalls(program).extract(place);
-    } else {
-      names.makeDirectory(place);
+    switch (chance.nextInt(8)) {
+      case 0 -> names.makeDirectory(place);
+      case 1 -> names.symlink(place);
+      default -> new ContentCalls(program).extract(place);
     }
   }
 }

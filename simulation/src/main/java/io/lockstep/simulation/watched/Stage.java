@@ -1,5 +1,7 @@
 package io.lockstep.simulation.watched;
 
+import com.google.protobuf.ByteString;
+
 /** What the programs of all scenes share. Confined to the simulation. */
 final class Stage {
   final Risks risks;
@@ -15,7 +17,13 @@ final class Stage {
   }
 
   Node newNode(boolean isDirectory) {
-    return new Node((isDirectory ? "directory" : "file") + ++nodes, isDirectory);
+    return new Node((isDirectory ? "directory" : "file") + ++nodes, isDirectory, ByteString.EMPTY);
+  }
+
+  /** No two links have the same target. */
+  Node newSymlink(int padding) {
+    String label = "link" + ++nodes;
+    return new Node(label, false, ByteString.copyFromUtf8(label + "/".repeat(padding)));
   }
 
   void onChanged() {

@@ -1,10 +1,12 @@
 package io.lockstep.simulation.watched;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.simulation.check.FileModel;
 import io.lockstep.simulation.watched.Node.Place;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.Inodes;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -34,7 +36,7 @@ record Witness(String who, long since, Set<Fact> changed) {
 
   void attributes(Node node, Attributes shown) {
     List<Content> states = node.content.since(since(node.content));
-    if (!node.isDirectory && !Content.allowsSize(states, shown.getSize(), shown.getSize())) {
+    if (node.isRegular() && !Content.allowsSize(states, shown.getSize(), shown.getSize())) {
       object(node.content, "size", node, shown.getSize() + ", but the file has " + states);
     }
     number(node.mode, "mode", node, shown.getMode());
@@ -42,6 +44,31 @@ record Witness(String who, long since, Set<Fact> changed) {
     time(node.mtime, "mtime", node, shown.getMtime());
     time(node.ctime, "ctime", node, shown.getCtime());
     time(node.atime, "atime", node, shown.getAtime());
+    if (Inodes.lacksXattrs(shown)) {
+      xattr(node, Optional.empty());
+    }
+    if (!shown.getSymlinkTarget().isEmpty()) {
+      target(node, shown.getSymlinkTarget());
+    }
+  }
+
+  void xattr(Node node, Optional<ByteString> shown) {
+    List<Optional<ByteString>> allowed = node.xattr.since(since(node.xattr));
+    if (!allowed.contains(shown)) {
+      object(node.xattr, "xattr", node, shown + ", but it is " + allowed);
+    }
+  }
+
+  void xattrListed(Node node, boolean listed) {
+    if (node.xattr.since(since).stream().noneMatch(value -> value.isPresent() == listed)) {
+      object(node.xattr, "xattr", node, listed ? "one too many" : "one too few");
+    }
+  }
+
+  void target(Node link, ByteString shown) {
+    if (!shown.equals(link.target)) {
+      object(link.links, "target", link, shown.toStringUtf8());
+    }
   }
 
   private void number(Timeline<Integer> fact, String aspect, Node node, int shown) {

@@ -30,6 +30,9 @@ public final class Inodes {
   private static final int SYMLINK_MODE = 0777;
   private static final long DAY_NS = 86_400_000_000_000L;
 
+  /** A longer target would take too much room in listings and caches. */
+  private static final int SHOWN_TARGET_BYTES_MAX = 255;
+
   private Inodes() {}
 
   /** Whether some user may run this file. */
@@ -70,6 +73,19 @@ public final class Inodes {
       case CHARACTER_DEVICE, BLOCK_DEVICE -> made.setRdev(asked.getRdev());
       default -> {}
     }
+  }
+
+  /** Adds what spares a mount its questions for extended attributes and the target of a link. */
+  public static void describe(Attributes.Builder inode, int xattrBytes, ByteString target) {
+    inode.setXattrBytes(xattrBytes);
+    if (target.size() <= SHOWN_TARGET_BYTES_MAX) {
+      inode.setSymlinkTarget(target);
+    }
+  }
+
+  /** Whether the inode is known to have no extended attributes, beside ACLs and capabilities. */
+  public static boolean lacksXattrs(Attributes inode) {
+    return inode.hasXattrBytes() && inode.getXattrBytes() == 0;
   }
 
   public static ModeAndOwner modeAndOwner(Attributes inode) {

@@ -496,7 +496,7 @@ public final class Mutations {
         return reply;
       }
       for (long directory : entriesChangedBy(request)) {
-        Attributes attributes = namespace.attributes(after, directory);
+        Attributes attributes = namespace.shown(after, directory);
         if (attributes != null) {
           grant.addDirectories(attributes);
         }
@@ -506,7 +506,7 @@ public final class Mutations {
       }
       // After a repeated request, another session may hold the directory by now.
       boolean leased = grant.getFound() && Delegations.of(after, made) == null;
-      Attributes now = leased ? namespace.attributes(after, made) : null;
+      Attributes now = leased ? namespace.shown(after, made) : null;
       if (now != null) {
         // These attributes were read after the lease was granted.
         full.getCreateInodeBuilder().setAttributes(now);

@@ -1,0 +1,100 @@
+package io.lockstep.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.fs.vfs.OpenMode;
+import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.metadata.raft.ReplicatedLog;
+import io.lockstep.wire.message.Request.BodyCase;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Holds the messages and log entries of programs that go through one file after another. */
+class EverydayStepsTest extends BehindCase {
+  private static final int FILES = 100;
+  private static final ByteString XATTR = name("user.a");
+
+  private interface Step {
+    void run(ByteString name, long inode) throws Outcome;
+  }
+
+  private ReplicatedLog masterLog;
+  private Vfs vfs;
+
+  @BeforeEach
+  void makeFiles() {
+    log = opened -> masterLog = opened;
+    start(BehindRules.PRODUCTION);
+    vfs = first.vfs();
+    run(
+        first,
+        () -> {
+          for (int i = 0; i < FILES; i++) {
+            write("file" + i);
+          }
+        });
+    pass(15);
+  }
+
+  @Test
+  void questionsWhoseAnswersHaveNotChangedNeedNoMessage() {
+    entriesForEach((_, _) -> {});
+    entriesForEach((_, inode) -> {
+      assertThat(vfs.listXattr(ROOT, inode)).isEmpty();
+      assertThat(vfs.readLink(vfs.lookup(directory, name("link0")).getInode()))
+          .isEqualTo(name("target"));
+      assertThatThrownBy(() -> vfs.getXattr(inode, XATTR)).hasMessageContaining("no such");
+    });
+    assertThat(sent).isEmpty();
+  }
+
+  @Test
+  void copyWithAttributesNeedsFewEntries() {
+    long copies = makeDirectory("copies");
+    assertThat(
+            entriesForEach((name, inode) -> {
+              long copy =
+                  vfs.files().create(ROOT, copies, name, 0600, OpenMode.READ_WRITE).handle();
+              long source = vfs.files().open(ROOT, inode, OpenMode.READ);
+              Applications.write(first, copy, Applications.read(first, source));
+              assertThat(vfs.listXattr(ROOT, inode)).isEmpty();
+              vfs.files().release(source);
+              vfs.files().release(copy);
+            }))
+        .isLessThan(0.3);
+  }
+
+  private long makeDirectory(String called) {
+    long[] made = {0};
+    run(
+        first,
+        () ->
+            made[0] = vfs.makeDirectory(ROOT, vfs.options().root(), name(called), 0755).getInode());
+    return made[0];
+  }
+
+  /** Also leaves the requests of these steps in {@link #sent}. */
+  private double entriesForEach(Step step) {
+    return entriesForEach(directory, step);
+  }
+
+  private double entriesForEach(long parent, Step step) {
+    long before = masterLog.appliedIndex();
+    sent.clear();
+    run(
+        first,
+        () -> {
+          for (int i = 0; i < FILES; i++) {
+            ByteString name = name("file" + i);
+            step.run(name, vfs.lookup(parent, name).getInode());
+          }
+        });
+    pass(0.2);
+    sent.remove(BodyCase.RENEW_SESSION);
+    return (masterLog.appliedIndex() - before) / (double) FILES;
+  }
+}
