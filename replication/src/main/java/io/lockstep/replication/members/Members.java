@@ -152,13 +152,16 @@ public final class Members {
   /** The way of one call. {@code onEnded} must get the reply to its last try. */
   record Route(SetView view, int member, int lane, Consumer<Reply> onEnded) {}
 
-  /** Chooses the lane of a call that carries so many bytes, in either direction. */
+  /**
+   * Chooses the lane of a call that carries so many bytes, in either direction. A small read may
+   * fetch a chunk of exactly {@link Transfers#BYTES_MIN}, and must still pass the streams.
+   */
   Route route(SetView view, int member, Request request, int bytes) {
     LaneTable lanes = readsAt(view, member).lanes();
     LaneTable.Ticket ticket =
         lanes.enter(
             changedInode(request),
-            bytes >= Transfers.BYTES_MIN && (!isNear(view, member) || isBusy(view, member)),
+            bytes > Transfers.BYTES_MIN && (!isNear(view, member) || isBusy(view, member)),
             lane -> {
               Peer peer = peer(view, member);
               return peer != null && peer.lane(lane).tryOpen();

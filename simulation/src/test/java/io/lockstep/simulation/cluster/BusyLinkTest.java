@@ -22,7 +22,9 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 class BusyLinkTest extends ReadersCase {
   private static final String TABLE = "io.lockstep.replication.members.LaneTable";
+  private static final String MEMBERS = "io.lockstep.replication.members.Members";
   private static final int MIB = 1 << 20;
+  private static final int CHUNK = 128 << 10;
 
   /** The unanswered bytes of streams, by the address of their lane. */
   private final Map<String, Integer> streaming = new HashMap<>();
@@ -85,6 +87,7 @@ class BusyLinkTest extends ReadersCase {
     start();
     boolean reads = kind == BodyCase.READ_OBJECT;
     long small = write(writer, root, "small", "text");
+    long table = write(writer, root, "table", "x".repeat(2 * CHUNK));
     long journal = newFile("journal");
     List<Call<Long>> streams = new ArrayList<>();
     for (int i = 0; i < streamCount; i++) {
@@ -112,6 +115,10 @@ class BusyLinkTest extends ReadersCase {
             () -> {
               fill(journal, 0, 4096);
               files().fsync(journal, false);
+              long rows = open(table, OpenMode.READ);
+              for (int row = 0; row < 3; row++) {
+                files().read(rows, 8192L * row, ByteBuffer.allocate(4096));
+              }
               return cat(small);
             });
     assertThat(text).isEqualTo("text");
@@ -129,6 +136,14 @@ class BusyLinkTest extends ReadersCase {
   }
 
   @Test
+  void chunkThatQueuesBehindStreamsIsNoticed() {
+    assertBreaks(
+        Patch.of(MEMBERS, "bytes > Transfers.BYTES_MIN", "bytes >= Transfers.BYTES_MIN"),
+        BusyLinkTest::new,
+        test -> test.smallCallsPass(BodyCase.STAGE_BYTES, 16));
+  }
+
+  @Test
   void commitAndSmallReadQueueBehindNoByteOfWrittenStreams() throws Exception {
     holdsOnlyWithout(
         Patch.of(
@@ -143,7 +158,7 @@ class BusyLinkTest extends ReadersCase {
   void commitAndSmallReadQueueBehindNoByteOfRelayedStreams() throws Exception {
     holdsOnlyWithout(
         Patch.of(
-            "io.lockstep.replication.members.Members",
+            MEMBERS,
             "route(view, member, request, payload.sizeBytes())",
             "route(view, member, request, 0)"),
         BusyLinkTest::new,
