@@ -20,6 +20,15 @@ public final class ChunkCache {
   /** A fetch costs about as much more than a small read as so many of those do. */
   private static final int READS_TO_PAY = 2;
 
+  /** The read of a chunk that fetches it, while that pays. */
+  private static final int EARLY = 2;
+
+  /** The same in a file larger than the cache, where two reads meet in a chunk by chance. */
+  private static final int EARLY_IN_LARGE_FILE = 4;
+
+  /** The same while it does not pay. Chance hardly brings so many reads together. */
+  private static final int LATE = 8;
+
   /** So that the last few dozen chunks decide. */
   private static final int PROFIT_MAX = 64;
 
@@ -41,13 +50,20 @@ public final class ChunkCache {
     /** Up to the end of the file. Null if a piece was read, and the chunk was not fetched. */
     final byte @Nullable [] bytes;
 
-    /** How many pieces were read from its bytes, or, if it has none, from a member. */
+    /** How many pieces of it were read, from a member or from its bytes. */
     final AtomicInteger reads = new AtomicInteger();
 
     Chunk(long lease, long version, byte @Nullable [] bytes) {
       this.lease = lease;
       this.version = version;
       this.bytes = bytes;
+    }
+
+    /** The successor of this chunk, which takes over its count. */
+    Chunk fetched(byte[] all) {
+      Chunk next = new Chunk(lease, version, all);
+      next.reads.set(reads.getAndSet(0));
+      return next;
     }
   }
 
@@ -61,7 +77,10 @@ public final class ChunkCache {
   @GuardedBy("lock")
   private long sizeBytes;
 
-  /** The reads that fetched chunks have saved before they left, less their cost. */
+  /**
+   * The reads that an early fetch has saved, or would have, in the chunks that have left, less its
+   * cost. A chunk without bytes stays as long as one with them, so no fetch is needed to find out.
+   */
   private volatile int profit;
 
   /**
@@ -85,12 +104,12 @@ public final class ChunkCache {
     return new ChunkCache(16 << 20, 4 << 10);
   }
 
-  /**
-   * Whether chunks of such a file will probably be used. In a file larger than the cache, two reads
-   * meet in a chunk by chance, and no third follows.
-   */
-  boolean paysToFetch(long fileBytes) {
-    return fileBytes <= bytesMax && profit >= 0;
+  /** Which read of a chunk in such a file fetches all of it, counted from 1. */
+  int missesToFetch(long fileBytes) {
+    if (profit < 0) {
+      return LATE;
+    }
+    return fileBytes <= bytesMax ? EARLY : EARLY_IN_LARGE_FILE;
   }
 
   @Nullable Chunk get(Key key) {
@@ -130,8 +149,9 @@ public final class ChunkCache {
   @GuardedBy("lock")
   private void onLeft(Chunk chunk) {
     sizeBytes -= weight(chunk);
-    if (chunk.bytes != null) {
-      int sum = profit + Math.min(chunk.reads.get(), PROFIT_MAX) - READS_TO_PAY;
+    int saved = chunk.reads.get() - EARLY;
+    if (saved >= 0) {
+      int sum = profit + Math.min(saved, PROFIT_MAX) - READS_TO_PAY;
       profit = Math.clamp(sum, -PROFIT_MAX, PROFIT_MAX);
     }
   }

@@ -193,7 +193,7 @@ final class QuickRead {
     }
     byte[] bytes = kept.bytes;
     int reads = kept.reads.incrementAndGet();
-    if (bytes == null && reads < missesToFetch()) {
+    if (bytes == null && reads < source.chunks().missesToFetch(source.buffer().size())) {
       return ask(begun, offset, count);
     }
     if (bytes != null && inChunk + count <= bytes.length) {
@@ -203,14 +203,9 @@ final class QuickRead {
       if (bytes == null) {
         return null;
       }
-      source.chunks().put(key, new ChunkCache.Chunk(begun.lease(), version, bytes));
+      source.chunks().put(key, kept.fetched(bytes));
     }
     return Payload.of(ByteBuffer.wrap(bytes, inChunk, count));
-  }
-
-  /** Even where fetching does not pay, the most used chunks show when it does again. */
-  private int missesToFetch() {
-    return source.chunks().paysToFetch(source.buffer().size()) ? 2 : 4;
   }
 
   private byte @Nullable [] fetch(FileLease.ReadGrant begun, long offset, int count) {

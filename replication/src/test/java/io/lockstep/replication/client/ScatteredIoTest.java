@@ -87,7 +87,8 @@ class ScatteredIoTest extends ClientCase {
     assertThat(receivedForEachBlock(file, 4)).isCloseTo(4.1, within(0.1));
     assertThat(receivedForEachBlock(file, 16)).isGreaterThan(8);
     receivedForEachBlock(file, 16);
-    assertThat(receivedForEachBlock(file, 16)).isLessThan(5);
+    receivedForEachBlock(file, 16);
+    assertThat(receivedForEachBlock(file, 16)).as("blocks for each one read").isLessThan(1.1);
 
     receivedForEachBlock(file, 4);
     receivedForEachBlock(file, 4);
