@@ -36,6 +36,7 @@ class HuntTest {
   }
 
   @Test
+  @Tag("long")
   void stormsHappenWhileApplicationsWork() {
     List<Simulation.Result> results =
         Seeds.where(recipe -> recipe.faults().contains(Fault.STORM)).atMost(3).stream()

@@ -111,6 +111,7 @@ class SimulationTest {
   }
 
   @Test
+  @Tag("long")
   void scansSeeEveryWriteUnderFaults() {
     Set<BodyCase> sent = EnumSet.noneOf(BodyCase.class);
     Variants watched =

@@ -6,6 +6,7 @@ import io.lockstep.core.Clock;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.Reply;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ClusterClockTest implements Clock {
@@ -69,6 +70,7 @@ class ClusterClockTest implements Clock {
   }
 
   @Test
+  @Tag("long")
   void believingAnOwnClockThatIsBehindIsCaught() {
     Patch.of(ClusterClock.class, "ownNs >= lowerNs &&", "")
         .assertCaughtBy(

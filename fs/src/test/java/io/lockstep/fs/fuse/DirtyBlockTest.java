@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class DirtyBlockTest {
@@ -46,6 +47,7 @@ class DirtyBlockTest {
   }
 
   @Test
+  @Tag("long")
   void mutantsAreCaught() {
     Patch.Scenario scene =
         () -> new DirtyBlockTest().changesDuringASyncWriteNoBlockThatWaitsForAnAnswer();

@@ -11,6 +11,7 @@ import io.lockstep.wire.message.LockAction;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class LockFencesTest {
@@ -89,6 +90,7 @@ class LockFencesTest {
   }
 
   @Test
+  @Tag("long")
   void fenceThatSparesSharersIsCaught() {
     Patch.of(LockFences.class, "sharers.shares(thread, holder.getInode())", "false")
         .assertCaughtBy(() -> new LockFencesTest().inheritedDescriptorIsFencedButAWaiterIsNot());
@@ -111,6 +113,7 @@ class LockFencesTest {
   }
 
   @Test
+  @Tag("long")
   void fenceThatEndsWithAnyOwnerIsCaught() {
     Patch.of(LockFences.class, "&& asking.isEmpty()", "")
         .assertCaughtBy(() -> new LockFencesTest().childThatAsksInVainAndEndsFreesNobody());
@@ -144,12 +147,14 @@ class LockFencesTest {
   }
 
   @Test
+  @Tag("long")
   void fenceThatSparesMappingsIsCaught() {
     Patch.of(LockFences.class, "request.isMappedWrite()", "false")
         .assertCaughtBy(() -> new LockFencesTest().mappedPagesBelongToWhoeverOpenedTheFile());
   }
 
   @Test
+  @Tag("long")
   void fenceThatSparesChildrenIsCaught() {
     Patch.of(LockFences.class, "ProcessTree.lineage(thread)", "List.of(thread)")
         .assertCaughtBy(
@@ -157,6 +162,7 @@ class LockFencesTest {
   }
 
   @Test
+  @Tag("long")
   void fenceThatEndsWithTheReportIsCaught() {
     Patch.of(LockFences.class, "reported.getAsBoolean()", "true")
         .assertCaughtBy(

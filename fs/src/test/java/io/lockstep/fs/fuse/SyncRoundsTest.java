@@ -10,6 +10,7 @@ import io.lockstep.replication.session.Waits;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Time passes only while a round waits for the cluster. */
@@ -84,6 +85,7 @@ class SyncRoundsTest {
   }
 
   @Test
+  @Tag("long")
   void answeringWithAnEarlierRoundIsCaught() {
     Patch.of(
             "io.lockstep.fs.fuse.SyncRounds",
@@ -93,6 +95,7 @@ class SyncRoundsTest {
   }
 
   @Test
+  @Tag("long")
   void forgettingTheLossOfAnEarlierRoundIsCaught() {
     Patch.of("io.lockstep.fs.fuse.SyncRounds", "owesFailure |= verdict", "owesFailure = verdict")
         .assertCaughtBy(() -> new SyncRoundsTest().lossThatNoSyncHasWaitedForFailsTheNextOne());

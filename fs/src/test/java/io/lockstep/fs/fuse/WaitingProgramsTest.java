@@ -7,6 +7,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.calls.CallWait;
 import io.lockstep.fs.kernel.ThreadExitState;
 import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class WaitingProgramsTest implements Clock {
@@ -61,6 +62,7 @@ class WaitingProgramsTest implements Clock {
   }
 
   @Test
+  @Tag("long")
   void deadlineWithoutAShutdownIsCaught() {
     Patch.of(WaitingPrograms.class, "shuttingDown.getAsBoolean()", "true")
         .assertCaughtBy(() -> new WaitingProgramsTest().shutdownGivesEachThreadOneDeadline());
@@ -81,6 +83,7 @@ class WaitingProgramsTest implements Clock {
   }
 
   @Test
+  @Tag("long")
   void failingAWriteBackOrAPageFaultIsCaught() {
     Patch.of(WaitingPrograms.class, "request.isMappedWrite()", "false")
         .assertCaughtBy(() -> new WaitingProgramsTest().writeBackEndsOnlyWithTheMount());

@@ -24,6 +24,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -114,6 +115,7 @@ class ExactlyOnceTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"false", "true"})
+  @Tag("long")
   void mutantThatDoesNotCompareTheBytesOfAnAppendIsCaught(String always) {
     Patch.of(ExactlyOnce.class, "found.slice(0, count).equals(bytes.slice().limit(count))", always)
         .assertCaughtBy(() -> new ExactlyOnceTest().appendIsRepeatedOnlyIfNoneOfItArrived());
@@ -121,6 +123,7 @@ class ExactlyOnceTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"false", "true"})
+  @Tag("long")
   void mutantThatDoesNotCompareChangesIsCaught(String always) {
     Patch.of(ExactlyOnce.class, "slot.checksum.get() == checksum", always)
         .assertCaughtBy(() -> new ExactlyOnceTest().onlyTheSameChangeGetsTheSameNumber());

@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests what a successor finds of the shortcuts of its predecessor (P17). */
@@ -93,6 +94,7 @@ class ShortcutNotesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantsAreCaught() {
     Patch.of(ShortcutNotes.class, "afterAnswer.execute(() -> count(-1, 1));", "count(-1, 1);")
         .assertCaughtBy(() -> new ShortcutNotesTest().noteLastsFromBeforeTheChangeUntilItsAnswer());

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -130,6 +131,7 @@ class TakeoverTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatDoesNotWaitForItsPredecessorIsCaught() {
     Patch.of(Takeover.class, "!hasEnded(server);", "false && !hasEnded(server);")
         .assertCaughtBy(() -> new TakeoverTest().turnComesWhenThePredecessorHasEnded());
@@ -137,12 +139,14 @@ class TakeoverTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"false", "true"})
+  @Tag("long")
   void mutantThatDoesNotAskTheKernelIsCaught(String always) {
     Patch.of(Takeover.class, "!device.isAwaited(slot.request)", always)
         .assertCaughtBy(() -> new TakeoverTest().onlyAwaitedRequestsAreServedAgain());
   }
 
   @Test
+  @Tag("long")
   void mutantThatKeepsPagesIsCaught() {
     Patch.of(Takeover.class, "= dropPages();", "= Set.of();")
         .assertCaughtBy(
@@ -150,6 +154,7 @@ class TakeoverTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatDropsLockedPagesIsCaught() {
     Patch.of(Takeover.class, "request.opcode() == opcode && request.usesPages()", "false")
         .assertCaughtBy(

@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -75,6 +76,7 @@ class LateDropsTest {
   }
 
   @Test
+  @Tag("long")
   void answerThatOvertakesADropIsCaught() {
     Patch.of(SizeNotices.class, "kernel.awaitDrops(write.node(), SLOW_DROP_NS);", "")
         .assertCaughtBy(() -> new LateDropsTest().appendIsAnsweredAfterASlowDrop());

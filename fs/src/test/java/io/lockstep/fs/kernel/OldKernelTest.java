@@ -14,6 +14,7 @@ import java.util.concurrent.TimeoutException;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -77,6 +78,7 @@ class OldKernelTest {
   }
 
   @Test
+  @Tag("long")
   void keepingAnOvertakenPageIsCaught() throws Outcome {
     CoherenceRules mutant =
         new CoherenceRules() {
@@ -257,6 +259,7 @@ class OldKernelTest {
   }
 
   @Test
+  @Tag("long")
   void keepingBypassedPagesIsCaught() throws Outcome {
     CoherenceRules mutant =
         new CoherenceRules() {
@@ -270,6 +273,7 @@ class OldKernelTest {
   }
 
   @Test
+  @Tag("long")
   void overtakingAQueuedWriteBackIsCaught() throws Outcome {
     CoherenceRules mutant =
         new CoherenceRules() {
@@ -283,6 +287,7 @@ class OldKernelTest {
   }
 
   @Test
+  @Tag("long")
   void keepingTheOldEndIsCaught() throws Outcome {
     CoherenceRules mutant =
         new CoherenceRules() {
@@ -295,6 +300,7 @@ class OldKernelTest {
   }
 
   @Test
+  @Tag("long")
   void sparingEveryLockedPageIsCaught() throws Outcome {
     CoherenceRules mutant =
         new CoherenceRules() {

@@ -3,6 +3,7 @@ package io.lockstep.fs.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ThreadExitStateTest {
@@ -34,6 +35,7 @@ class ThreadExitStateTest {
   }
 
   @Test
+  @Tag("long")
   void takingEverySignalForFatalIsCaught() {
     Patch.of(ThreadExitState.class, "~spared", "-1")
         .assertCaughtBy(() -> new ThreadExitStateTest().onlyASignalThatEndsTheProcessCounts());

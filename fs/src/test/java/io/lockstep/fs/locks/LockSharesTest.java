@@ -91,6 +91,7 @@ class LockSharesTest extends LockCase {
   }
 
   @Test
+  @Tag("long")
   void unconfirmedAnswersAreCaught() {
     Patch.of("io.lockstep.fs.locks.LockRequests", "previous == null ? 0 : previous + 1", "0")
         .assertCaughtBy(() -> new LockSharesTest().longWaitHoldsUpNoOtherLock());

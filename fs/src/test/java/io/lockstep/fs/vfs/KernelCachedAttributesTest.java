@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the kernel drops the attributes that it keeps, before their lease is released. */
@@ -167,6 +168,7 @@ class KernelCachedAttributesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatLeavesThatToTheOtherThreadIsCaught() {
     Patch mutant =
         Patch.of(

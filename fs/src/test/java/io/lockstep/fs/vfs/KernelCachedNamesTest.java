@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -166,6 +167,7 @@ class KernelCachedNamesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatLendsABareDirectoryIsCaught() {
     Patch.of(KernelCachedNames.class, "if (!passed", "if (false")
         .assertCaughtBy(
@@ -181,6 +183,7 @@ class KernelCachedNamesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatTakesSilenceForAnExitIsCaught() {
     Patch.of(KernelCacheTimeouts.class, "!exists.test(thread)", "true")
         .assertCaughtBy(
@@ -223,6 +226,7 @@ class KernelCachedNamesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatDoesNotWaitIsCaught() {
     Patch mutant = Patch.of(KernelCacheTimeouts.class, "while (!isCached(name)", "while (false");
     mutant.run(() -> {
@@ -239,6 +243,7 @@ class KernelCachedNamesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatLendsTheAttributesOfSuchAParentIsCaught() {
     Patch mutant = Patch.of(KernelCacheTimeouts.class, "&& areCached(shown.getInode())", "");
     assertThat(
@@ -260,6 +265,7 @@ class KernelCachedNamesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatCountsFromTheAnswerIsCaught() {
     Patch mutant = Patch.of("io.lockstep.fs.names.KernelCachedNames", "nowNs + WAKING_NS", "nowNs");
     assertThat(mutant.<Boolean>call(() -> new KernelCachedNamesTest().isFoundAfterALateAnswer()))
@@ -280,6 +286,7 @@ class KernelCachedNamesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatForgetsAMovedNameIsCaught() {
     Patch mutant =
         Patch.of("io.lockstep.fs.names.KernelCachedNames", "source || exchange", "false");

@@ -24,6 +24,7 @@ import io.lockstep.wire.message.WalkReply;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Counts the messages for directories that fill the cache of names, or exceed it. */
@@ -193,6 +194,7 @@ class LargeDirectoriesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatTrustsAListingAfterEvictionsIsCaught() {
     Patch mutant =
         Patch.of("io.lockstep.fs.names.CachedEntries", "evictedNames == evictedBefore", "true");
@@ -205,6 +207,7 @@ class LargeDirectoriesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatTakesAnEvictedNameForAbsentIsCaught() throws Outcome {
     assertThat(findsFirstAfterManyCreates()).isTrue();
     Patch mutant =

@@ -12,6 +12,7 @@ import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** No recall announces an access time, so a mount keeps no attributes for an hour (P61). */
@@ -61,6 +62,7 @@ class NamesExpiryTest {
   }
 
   @Test
+  @Tag("long")
   void cacheThatNeverExpiresIsCaught() {
     Patch.of("io.lockstep.fs.vfs.Names", "cache.expire(due);", "")
         .assertCaughtBy(() -> new NamesExpiryTest().allLeasesAreGivenBackInPortionsWithinAnHour());

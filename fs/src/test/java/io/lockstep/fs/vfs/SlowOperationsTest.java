@@ -13,6 +13,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SlowOperationsTest {
@@ -79,6 +80,7 @@ class SlowOperationsTest {
   }
 
   @Test
+  @Tag("long")
   void confusingAWaitAndAHangIsCaught() {
     for (String piece :
         List.of("waiting.contains(operation.thread())", "!agentRuns.getAndSet(false)")) {

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -39,6 +40,7 @@ class LeaseScenarioTest {
   }
 
   @Test
+  @Tag("long")
   void numberingTheSizeQueriesOfTwoTermsAlikeIsCaught() throws IOException {
     String expected = Files.readString(SCENARIOS.resolve("attributes.txt"));
 
@@ -47,6 +49,7 @@ class LeaseScenarioTest {
   }
 
   @Test
+  @Tag("long")
   void takingAReclaimedLeaseAsProofOfKeptBytesIsCaught() throws IOException {
     String expected = Files.readString(SCENARIOS.resolve("reclaimed-lease-keeps-nothing.txt"));
     String hold = "hold(lease, item.token(), nowNs);";

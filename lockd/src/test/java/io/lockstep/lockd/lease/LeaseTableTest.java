@@ -12,6 +12,7 @@ import io.lockstep.wire.message.LeaseMode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -495,6 +496,7 @@ class LeaseTableTest {
   }
 
   @Test
+  @Tag("long")
   void grantingWhatWasNotSweptIsCaught() {
     Patch mutant = Patch.of(InodeLeases.class, "free && book.unswept().contains(set)", "false");
     assertThat(mutant.<Boolean>call(() -> new LeaseTableTest().settlesFirst())).isFalse();

@@ -7,6 +7,7 @@ import io.lockstep.core.Times;
 import io.lockstep.core.patch.Patch;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests how mounts share the room for directory leases, with the default heap. */
@@ -100,6 +101,7 @@ class NameHoldersTest {
   }
 
   @Test
+  @Tag("long")
   void grantingToWhoeverComesFirstIsCaught() {
     Patch.of(NameHolders.class, "excess() + cost > 0 && isAmongLargest(held)", "false")
         .assertCaughtBy(
@@ -107,12 +109,14 @@ class NameHoldersTest {
   }
 
   @Test
+  @Tag("long")
   void takingNothingBackIsCaught() {
     Patch.of(NameHolders.class, "Math.min(TRIMMED_MAX, excess())", "0")
         .assertCaughtBy(() -> new NameHoldersTest().aLateMountGetsAsMuchAsAnEarlyOne());
   }
 
   @Test
+  @Tag("long")
   void aPartyThatTakesAWholePoolIsCaught() {
     Patch.of("io.lockstep.core.Shares", "held < HELD_PER_FREE_MAX * free", "free > 0")
         .assertCaughtBy(() -> new NameHoldersTest().oneSessionCannotFillTheQueueOfChanges());

@@ -8,6 +8,7 @@ import io.lockstep.wire.message.ChangedEntries;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -222,6 +223,7 @@ class NameLeasesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatAnswersBeforeTheRecallIsAnsweredIsCaught() {
     Patch mutant =
         Patch.of(
@@ -239,6 +241,7 @@ class NameLeasesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatForgetsTheFormerTermIsCaught() {
     Patch mutant =
         Patch.of(NameLeases.class, "untold.size() > (untold.contains(session) ? 1 : 0)", "false");
@@ -302,6 +305,7 @@ class NameLeasesTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatWaitsOnlyForItsOwnNoticeIsCaught() {
     Patch mutant =
         Patch.of(

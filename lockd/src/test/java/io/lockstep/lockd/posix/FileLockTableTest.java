@@ -11,6 +11,7 @@ import io.lockstep.lockd.posix.FileLockEffect.Tell;
 import io.lockstep.lockd.posix.LockRequest.Kind;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests cases of {@link FileLockTable} that random steps do not show by name. */
@@ -133,6 +134,7 @@ class FileLockTableTest {
   }
 
   @Test
+  @Tag("long")
   void refusingEveryCircleIsCaught() {
     Patch.of(FileLockTable.class, "&& request.circleNs() == 0", "")
         .assertCaughtBy(
@@ -189,6 +191,7 @@ class FileLockTableTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatGrantsInGraceIsSeen() {
     Patch.of(
             FileLockTable.class,
@@ -447,6 +450,7 @@ class FileLockTableTest {
   }
 
   @Test
+  @Tag("long")
   void mutantsOfTheHandoverAreCaught() {
     List<Patch> mutants =
         List.of(

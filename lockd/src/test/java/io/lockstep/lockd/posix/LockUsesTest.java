@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.patch.Patch;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class LockUsesTest {
@@ -26,6 +27,7 @@ class LockUsesTest {
   }
 
   @Test
+  @Tag("long")
   void forgottenOverflowIsCaught() {
     Patch.of(LockUses.class, "from < completeFrom[groupOf(lock.place())]", "false")
         .assertCaughtBy(() -> new LockUsesTest().overflowCostsOnlyTheClaimsOnTheBusyFile());

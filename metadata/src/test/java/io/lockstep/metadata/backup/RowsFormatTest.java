@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.zip.InflaterInputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -119,6 +120,7 @@ class RowsFormatTest {
   }
 
   @Test
+  @Tag("long")
   void copyingTheKeysIsCaught() {
     Patch.of(RowWriter.class, "Secrets.without(key, stored)", "stored")
         .assertCaughtBy(() -> new RowsFormatTest().noPrivateKeyIsInItsBytes());

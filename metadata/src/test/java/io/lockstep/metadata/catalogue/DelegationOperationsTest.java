@@ -35,6 +35,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What the log allows the holder of a delegation, and what it allows others (P18). */
@@ -163,6 +164,7 @@ class DelegationOperationsTest {
   }
 
   @Test
+  @Tag("long")
   void executingBeforeTheRecallIsCaught() {
     Patch.of(
             DelegationOperations.class,
@@ -204,6 +206,7 @@ class DelegationOperationsTest {
   }
 
   @Test
+  @Tag("long")
   void goingOnAfterARefusalIsCaught() {
     Patch.of(DelegationOperations.class, "change); if (!code.isOk() &&", "change); if (false &&")
         .run(() -> new DelegationOperationsTest().leaveAGapInABatch());
@@ -297,6 +300,7 @@ class DelegationOperationsTest {
   }
 
   @Test
+  @Tag("long")
   void hidingThatChmodIsCaught() {
     String caught =
         Patch.of(DelegationOperations.class, "ofReclaimer ||", "")

@@ -16,6 +16,7 @@ import io.lockstep.wire.message.RaiseLevel;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -114,6 +115,7 @@ class LevelsTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void trustingTheCheckOfTheLeaderIsCaught(Kind kind) {
     Patch mutant =
         Patch.of(
@@ -128,6 +130,7 @@ class LevelsTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void admittingAnyVersionIsCaught(Kind kind) {
     Patch mutant =
         Patch.of(

@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class MasterStateTest {
@@ -387,6 +388,7 @@ class MasterStateTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatLeavesTheFormerSessionOpenIsCaught() {
     Patch.of(SessionOperations.class, "endSession(state, former.getSession());", "")
         .assertCaughtBy(
@@ -394,6 +396,7 @@ class MasterStateTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatDropsTheAnswersOfTheFormerSessionIsCaught() {
     Patch.of(
             SessionOperations.class,

@@ -9,6 +9,7 @@ import io.lockstep.metadata.kv.MemoryKvStore;
 import io.lockstep.wire.message.AdoptObjects;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.VolumeRecord;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -50,6 +51,7 @@ class MissingSetsTest {
     "FIFTH || set == null || RestorePhase.of(set).isUnderWay(), FIFTH, an unusable file",
     "catalogue.level() < FeatureLevel.FIFTH, false, an overlooked return"
   })
+  @Tag("long")
   void mutantIsCaught(String right, String wrong, String symptom) {
     String caught =
         Patch.of(MissingSets.class, right, wrong)

@@ -9,6 +9,7 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.message.VolumeRecord;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RestoringTest {
@@ -26,6 +27,7 @@ class RestoringTest {
   }
 
   @Test
+  @Tag("long")
   void jumpsThatAddUpAreCaught() {
     Patch.of(
             Restoring.class,
@@ -49,6 +51,7 @@ class RestoringTest {
   }
 
   @Test
+  @Tag("long")
   void resumedCreationIsCaught() {
     Patch.of(Restoring.class, "VolumeOperations.forget(state, volume);", "")
         .assertCaughtBy(

@@ -21,6 +21,7 @@ import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.message.SnapshotRecord;
 import io.lockstep.wire.message.VolumeRecord;
 import io.lockstep.wire.message.VolumeSnapshotsRecord;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -94,6 +95,7 @@ class SnapshotSurvivalTest {
               State.READY; State.UNRECOGNIZED
           isBetween(set.getFoundEpoch(),; isBetween(0,
           """)
+  @Tag("long")
   void mutantIsCaught(String right, String wrong) {
     Patch.of(SnapshotSurvival.class.getName(), right, wrong)
         .assertCaughtBy(() -> {

@@ -28,6 +28,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What the log allows and refuses under limits for users, groups and directories (P50). */
@@ -134,6 +135,7 @@ class AccountsTest {
   }
 
   @Test
+  @Tag("long")
   void refusingAChangeThatWasWrittenBehindIsCaught() {
     Patch.of(Creation.class, "stamp.inode() != 0 || ", "")
         .assertCaughtBy(

@@ -16,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -55,6 +56,7 @@ final class CloningFuzzTest {
 
   @ParameterizedTest
   @EnumSource(Mutant.class)
+  @Tag("long")
   void aTestKillsEachMutant(Mutant mutant) {
     for (long seed = 1; seed <= 10; seed++) {
       long tried = seed;

@@ -15,6 +15,7 @@ import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SessionReply;
 import io.lockstep.wire.message.SetReclaimRight;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What keeps a mount from inheriting the courtesy state of its expired session (P32). */
@@ -76,6 +77,7 @@ class CourtesyStatesTest {
   }
 
   @Test
+  @Tag("long")
   void courtesyStateThatOutlivesAnExclusiveMountIsCaught() {
     Patch.of(
             "io.lockstep.metadata.catalogue.CourtesyStates", "&& opened.getExclusive()", "&& false")

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Lost names go and are listed, whatever programs have done to the tree (P54). */
@@ -36,6 +37,7 @@ class LostNamesTest {
   }
 
   @Test
+  @Tag("long")
   void renameThatIsNotTakenBackIsCaught() {
     assertThat(
             Patch.of(LostNames.class, "moved != 0 &&", "false &&")

@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -213,6 +214,7 @@ class SegmentsFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void wrongHandlingOfARestIsCaught() {
     Patch.of(FoundObjects.class, "file.change().getLayoutBuilder().clearRest();", "")
         .assertCaughtBy(

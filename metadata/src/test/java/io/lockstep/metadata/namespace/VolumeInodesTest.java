@@ -14,6 +14,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.RemoveVolume;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Clones, reverts and deletes a small volume whose inodes lie between those of another one. */
@@ -147,6 +148,7 @@ class VolumeInodesTest {
   }
 
   @Test
+  @Tag("long")
   void trustingHalfAnIndexIsCaught() {
     Patch.of(VolumeInodes.class, "progress.length == 0", "true")
         .assertCaughtBy(

@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Extended attributes count in the quota (P47). */
@@ -166,6 +167,7 @@ class XattrQuotaTest {
   }
 
   @Test
+  @Tag("long")
   void freeAttributesAreCaught() {
     Patch.of("io.lockstep.metadata.namespace.Xattrs", "inode.chargeXattrs();", "")
         .assertCaughtBy(() -> new XattrQuotaTest().attributesFillTheQuotaToTheByte());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.sets.PlacementRules;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests which members have to wait for a scrub of those that stay (P23). */
@@ -67,6 +68,7 @@ class DeparturesTest {
   }
 
   @Test
+  @Tag("long")
   void leavingWithoutAScrubIsCaught() {
     Patch.of("io.lockstep.metadata.placement.Departures", "unproven.isEmpty()", "true")
         .assertCaughtBy(

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.metadata.sets.PlacementRules;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An image of 40 GiB and nine clones, which have 1 GiB each of their own, are on three disks. */
@@ -34,6 +35,7 @@ class KinPlacementTest {
   }
 
   @Test
+  @Tag("long")
   void choosingTheEmptiestDiskIsCaught() {
     Patch.of(Layout.class, "!hasKin(disk.daemon(), set)", "false")
         .assertCaughtBy(() -> new KinPlacementTest().drainKeepsThemTogether());

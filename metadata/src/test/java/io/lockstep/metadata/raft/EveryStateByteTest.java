@@ -205,6 +205,7 @@ class EveryStateByteTest {
   }
 
   @Test
+  @Tag("long")
   void trustingTheManifestIsCaught() {
     String directory = top.toString();
     Patch.of(StoreChecks.class, "first > next.get()", "first == 0")
@@ -212,6 +213,7 @@ class EveryStateByteTest {
   }
 
   @Test
+  @Tag("long")
   void handingOutUncheckedTablesIsCaught() {
     String directory = top.toString();
     Patch.of(CheckpointManifest.class, "StoreChecks.checkTable(file);", "")

@@ -31,6 +31,7 @@ import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -136,6 +137,7 @@ class LogRulesTest {
   }
 
   @Test
+  @Tag("long")
   void refilledVoteOfTheSameTermIsCaught() {
     Patch.of(RaftSeals.class, "(term + 1)", "term")
         .assertCaughtBy(() -> new LogRulesTest().voteThatAFullDiskHasEmptiedGoesOnInALaterTerm());
@@ -307,6 +309,7 @@ class LogRulesTest {
         "LogCheck|applied > last.getIndex()|false",
         "LogCheck|LogRepair.endsWithASector(bytes)|false"
       })
+  @Tag("long")
   void mutantIsCaught(String type, String right, String wrong) {
     Patch.of("io.lockstep.metadata.raft." + type, right, wrong)
         .assertCaughtBy(() -> {

@@ -43,6 +43,7 @@ import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.LifeCycle;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What master m1 lets other masters know, when Ratis agrees to everything. */
@@ -242,6 +243,7 @@ class PeerTransportTest {
   }
 
   @Test
+  @Tag("long")
   void obeyingALateRequestIsCaught() {
     Patch.of(
             PeerTransport.class,
@@ -251,12 +253,14 @@ class PeerTransportTest {
   }
 
   @Test
+  @Tag("long")
   void askingAfterTheTransferIsCaught() {
     Patch.of(LeaderLease.class, "transfers == 0", "false")
         .assertCaughtBy(() -> run(PeerTransportTest::leaderThatKeepsItsLeadAsksNobodyToTakeOver));
   }
 
   @Test
+  @Tag("long")
   void keepingTheNumbersOfAnEarlierTermIsCaught() {
     Patch.of(Votes.class, "ofAppend > term", "false")
         .assertCaughtBy(() -> run(PeerTransportTest::leaderThatHasRestartedCanPassOnItsLead));

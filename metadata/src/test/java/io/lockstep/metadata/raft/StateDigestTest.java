@@ -13,6 +13,7 @@ import io.lockstep.wire.message.ListMastersReply;
 import io.lockstep.wire.message.LogEntry;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** When the digests of masters differ, and what follows from that (P38). */
@@ -101,6 +102,7 @@ class StateDigestTest {
   }
 
   @Test
+  @Tag("long")
   void yieldingToOneMasterIsCaught() {
     Patch.of(StateComparison.class, "> masters / 2", "> 0")
         .assertCaughtBy(() -> new StateDigestTest().onlyAMajorityAtTheSameEntryOutvotes());

@@ -20,6 +20,7 @@ import io.lockstep.wire.message.StartLockd;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -135,6 +136,7 @@ class WitnessesTest {
         "raft.Witnesses#Lineage.haveForked(own, sender)#false",
         "catalogue.Restoring#Lineage.onRestore(state, nowNs);#;"
       })
+  @Tag("long")
   void mutantIsCaught(String type, String piece, String replacement) {
     Patch.of("io.lockstep.metadata." + type, piece, replacement)
         .assertCaughtBy(() -> {

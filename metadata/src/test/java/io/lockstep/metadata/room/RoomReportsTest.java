@@ -6,6 +6,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.message.MasterRow;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -45,6 +46,7 @@ class RoomReportsTest {
   }
 
   @Test
+  @Tag("long")
   void refusingForAMinorityIsCaught() {
     Patch.of("io.lockstep.metadata.room.RoomReports", " && 2 * roomy <= voters.size()", "")
         .assertCaughtBy(() ->

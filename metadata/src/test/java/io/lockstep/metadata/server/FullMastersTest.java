@@ -14,6 +14,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -198,12 +199,14 @@ class FullMastersTest {
   }
 
   @Test
+  @Tag("long")
   void refusingARepeatIsCaught() {
     Patch.of(GROWING, "CREATE_INODE -> isNew(state, request) &&", "CREATE_INODE ->")
         .assertCaughtBy(() -> new FullMastersTest().repeatGetsItsFirstAnswer());
   }
 
   @Test
+  @Tag("long")
   void refusingWhatWasWrittenBehindIsCaught() {
     Patch.of(GROWING, "default -> false;", "default -> request.hasApplyChanges();")
         .assertCaughtBy(
@@ -211,12 +214,14 @@ class FullMastersTest {
   }
 
   @Test
+  @Tag("long")
   void refusingASizeIsCaught() {
     Patch.of(GROWING, "default -> false;", "default -> request.hasRefreshInodes();")
         .assertCaughtBy(() -> new FullMastersTest().sessionsSizesAndAllThatMakesRoomGoOn());
   }
 
   @Test
+  @Tag("long")
   void leavingDelegationsIsCaught() {
     Patch.of("io.lockstep.metadata.server.room.RoomGate", "      maybeRecall();", "")
         .assertCaughtBy(

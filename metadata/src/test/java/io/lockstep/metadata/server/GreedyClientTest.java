@@ -43,6 +43,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** One client takes what it can of the master's memory, or names what is not its own. */
@@ -146,6 +147,7 @@ class GreedyClientTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatLooksInAllVolumesIsCaught() {
     Patch.of("io.lockstep.metadata.catalogue.SessionOperations", "anyVolume ||", "true ||")
         .assertCaughtBy(
@@ -153,6 +155,7 @@ class GreedyClientTest {
   }
 
   @Test
+  @Tag("long")
   void mutantThatAdmitsEverySessionIsCaught() {
     Patch.of("io.lockstep.metadata.server.sessions.SessionAdmission", "!fits &&", "false &&")
         .assertCaughtBy(

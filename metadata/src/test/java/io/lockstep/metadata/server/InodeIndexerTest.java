@@ -10,6 +10,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionReply;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -41,6 +42,7 @@ class InodeIndexerTest {
     "server.names.InodeIndexer, 'step(Math.min(ROWS_MAX, 2 * rowsMax))', {}, it is complete",
     "namespace.VolumeInodes, limit(rowsMax), limit(rowsMax / 2), not in the index of its volume"
   })
+  @Tag("long")
   void mutantIsCaught(String name, String right, String wrong, String symptom) {
     String caught =
         Patch.of("io.lockstep.metadata." + name, right, wrong)

@@ -17,6 +17,7 @@ import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -155,6 +156,7 @@ class MigrationTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void mutantIsCaught(Mutant mutant) {
     assertThat(mutant.patch.assertCaughtBy(MigrationTest::playAll)).contains(mutant.symptom);
   }

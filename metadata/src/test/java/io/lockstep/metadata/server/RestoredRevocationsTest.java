@@ -18,6 +18,7 @@ import io.lockstep.wire.message.OpenSession;
 import io.lockstep.wire.message.Request;
 import java.io.IOException;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a restored master learns from the daemons what was revoked after its backup (P56). */
@@ -98,6 +99,7 @@ class RestoredRevocationsTest {
   }
 
   @Test
+  @Tag("long")
   void mutantsAreCaught() {
     Patch.of(
             RevokedCertificates.class,

@@ -33,6 +33,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Deleted volumes, and the snapshots before a revert, on virtual time (P48). */
@@ -311,12 +312,14 @@ class WaysBackTest {
   }
 
   @Test
+  @Tag("long")
   void clockThatRunsOnAfterARestoreIsCaught() {
     Patch.of(CATALOGUE + "Deletions", "setHeld(true)", "setHeld(false)")
         .assertCaughtBy(() -> new WaysBackTest().restoredMasterEndsNoVolumeByItself());
   }
 
   @Test
+  @Tag("long")
   void endThatIgnoresAnUndeleteIsCaught() {
     Patch.of(
             CATALOGUE + "VolumeOperations",
@@ -326,18 +329,21 @@ class WaysBackTest {
   }
 
   @Test
+  @Tag("long")
   void volumeThatKeepsItsRoomIsCaught() {
     Patch.of(SETS + "DeletedVolumeEviction", "awaited.put(daemon, lacking);", "")
         .assertCaughtBy(() -> new WaysBackTest().oldestVolumeYieldsToAWriteThatWaits());
   }
 
   @Test
+  @Tag("long")
   void deletionThatNoDiskExpectsIsCaught() {
     Patch.of(SETS + "Volumes", "onRemoving.accept(volume);", "")
         .assertCaughtBy(() -> new WaysBackTest().roomThatADiskHasYetToReportCostsNoFurtherVolume());
   }
 
   @Test
+  @Tag("long")
   void endsThatCannotHelpAreCaught() {
     Patch.of(
             SETS + "DeletedVolumeEviction",

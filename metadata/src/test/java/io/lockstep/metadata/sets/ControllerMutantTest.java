@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -67,6 +68,7 @@ class ControllerMutantTest {
   }
 
   @Test
+  @Tag("long")
   void leavingASetToSilentMembersIsCaught() throws IOException {
     String script = Files.readString(SCENARIOS.resolve("report-while-the-others-are-silent.txt"));
     Patch mutant = Patch.of(ReplicaSetController.class, "lonely && !begins", "false");

@@ -15,18 +15,21 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class RestoreQuorumTest {
   @Test
+  @Tag("long")
   void openingOnAnyMembersIsCaught() {
     Patch.of(RestoreQuorum.class, "unknown < newest.minReplicas()", "true")
         .assertCaughtBy(() -> new RestoreQuorumTest().decides(1, "RW:9 RW:silent", "waits for 2"));
   }
 
   @Test
+  @Tag("long")
   void trustInALaggingMemberIsCaught() {
     Patch.of(RestoreQuorum.class, "latestStamp() - stamp(member) <= LAG_MAX", "true")
         .assertCaughtBy(
@@ -34,6 +37,7 @@ class RestoreQuorumTest {
   }
 
   @Test
+  @Tag("long")
   void trustInMembersThatMayAllBeOldIsCaught() {
     Patch.of(RestoreQuorum.class, "&& witnesses >= newest.minReplicas()", "")
         .assertCaughtBy(() -> new RestoreQuorumTest().decides(2, "RW:9 RW:silent", "waits for 2"));

@@ -12,6 +12,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.rocksdb.RocksDBException;
@@ -82,6 +83,7 @@ class StoreChecksTest {
   }
 
   @Test
+  @Tag("long")
   void takingEachErrorForDamageIsCaught() {
     Patch.of(StoreChecks.class, "DAMAGE.matcher(reason).find()", "true")
         .assertCaughtBy(() -> new StoreChecksTest().errorThatIsNotListedIsNoDamage());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -25,6 +26,7 @@ class HeldTimesTest {
   }
 
   @Test
+  @Tag("long")
   void goingBackToTheChmodIsCaught() {
     Patch.of(HeldTimes.class, "|| isCtimeReplaced.test(knownNs);", ";")
         .assertCaughtBy(

@@ -8,6 +8,7 @@ import io.lockstep.core.MemberMode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.replication.writes.Descriptor;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A {@link ReplicationClient} whose members die, hang, fill up, or change. */
@@ -115,6 +116,7 @@ class MemberFailureTest extends ClientCase {
   }
 
   @Test
+  @Tag("long")
   void bufferingForAFullSetIsCaught() {
     Patch.of(ObjectContent.class, "session.fullSets().contains(set)", "false")
         .assertCaughtBy(

@@ -8,6 +8,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.replication.segments.Piece;
 import io.lockstep.wire.message.Push;
 import io.lockstep.wire.message.QuotaRoom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The master's room may be older than the mount's last report, or newer. */
@@ -59,12 +60,14 @@ class QuotaBudgetTest extends ClientCase {
   }
 
   @Test
+  @Tag("long")
   void raisingTheBudgetByAPushIsCaught() {
     Patch.of(QuotaBudget.class, "Math.min(known, pushed)", "pushed")
         .assertCaughtBy(() -> new QuotaBudgetTest().pushFromBeforeAReportGrantsNothingTwice());
   }
 
   @Test
+  @Tag("long")
   void trustingARoomToIncludeLaterReportsIsCaught() {
     Patch.of(QuotaBudget.class, "reports.sentBytes() - countedBytes", "0")
         .assertCaughtBy(() -> new QuotaBudgetTest().answerFromBeforeAReportGrantsNothingTwice());

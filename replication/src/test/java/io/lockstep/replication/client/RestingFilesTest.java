@@ -10,6 +10,7 @@ import io.lockstep.replication.session.ReplicationOptions;
 import io.lockstep.replication.writes.FileWrites;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A mount with more open files than may be active. */
@@ -100,6 +101,7 @@ class RestingFilesTest extends ClientCase {
   }
 
   @Test
+  @Tag("long")
   void forgottenLossIsCaught() {
     Patch.of("io.lockstep.replication.client.OpenContent", "content.file().resume(remains);", "")
         .assertCaughtBy(() -> new RestingFilesTest().lossIsReportedAfterARest());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.replication.members.LaneTable.Ticket;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class LaneTableTest {
@@ -57,6 +58,7 @@ class LaneTableTest {
   }
 
   @Test
+  @Tag("long")
   void forgettingAFailedChangeIsCaught() {
     Patch.of(LaneTable.class.getName(), "!code.isOk()", "false")
         .assertCaughtBy(

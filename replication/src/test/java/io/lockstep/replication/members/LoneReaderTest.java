@@ -3,6 +3,7 @@ package io.lockstep.replication.members;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class LoneReaderTest {
@@ -39,6 +40,7 @@ class LoneReaderTest {
   }
 
   @Test
+  @Tag("long")
   void loanBesideAnOpenReadIsCaught() {
     Patch.of(LoneReader.class, "open.get() == 0 && ", "")
         .assertCaughtBy(() -> new LoneReaderTest().nobodyBorrowsTheLoopWhileAReadIsOpen());

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** When what waits for the kernel's pages goes on, a recall before all. */
@@ -99,6 +100,7 @@ class KernelPagesTest {
   }
 
   @Test
+  @Tag("long")
   void fetchingPagesAgainBeforeTheReleaseIsCaught() {
     Patch.of(KernelPages.class, "gate.close(this::beginFirst);", "beginFirst();")
         .assertCaughtBy(() ->

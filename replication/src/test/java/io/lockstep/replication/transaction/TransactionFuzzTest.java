@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -297,6 +298,7 @@ class TransactionFuzzTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void mutantIsCaught(Flaw flaw) {
     long seed = seed();
     String failure =

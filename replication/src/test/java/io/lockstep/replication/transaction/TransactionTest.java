@@ -10,6 +10,7 @@ import io.lockstep.core.patch.Patch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -100,6 +101,7 @@ class TransactionTest {
   }
 
   @Test
+  @Tag("long")
   void reportOfAFailureThatIsLongPastIsCaught() {
     Patch.of(Transaction.class, "codes.get(member.id()) == ErrorCode.DISCONNECTED", "false")
         .assertCaughtBy(

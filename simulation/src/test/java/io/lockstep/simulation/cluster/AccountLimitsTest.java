@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What mounts grant and refuse under limits for users, groups and directories (P50). */
@@ -73,6 +74,7 @@ class AccountLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void segmentsCountForTheOwnerOfTheirFile() {
     needs(
         "replication.segments.HeldCall",
@@ -92,6 +94,7 @@ class AccountLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void refusedWriteGivesBackWhatItTookFromOtherBudgets() {
     needs(
         "replication.client.QuotaClaim",
@@ -107,6 +110,7 @@ class AccountLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void writesCountForTheNewOwnerAfterAChownOnAnotherMount() {
     needs(
         "replication.writes.Refresher",
@@ -126,6 +130,7 @@ class AccountLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void writesCountForTheNewOwnerAtOnceAfterAChownOnTheirMount() {
     needs(
         "fs.vfs.AttributeCalls",
@@ -141,6 +146,7 @@ class AccountLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void mountDropsTheCachedDirectoryThatHasGotALimit() {
     needs(
         "fs.vfs.Names",
@@ -154,6 +160,7 @@ class AccountLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void nothingIsWrittenBehindNearALimitOfFiles() {
     needs(
         "replication.client.QuotaBudgets",

@@ -111,6 +111,7 @@ class AutomaticBackupsTest {
   /** With smaller limits, a small state takes many blocks, or many parts for one block. */
   @ParameterizedTest
   @ValueSource(strings = {"backup.RowWriter", "server.backups.BackupTransfer"})
+  @Tag("long")
   void largeBackupArrivesWhole(String limited) {
     Patch.of("io.lockstep.metadata." + limited, "256 << 10", "50")
         .run(() -> new AutomaticBackupsTest().backupSurvivesAPowerCutOnceItIsReported());

@@ -19,6 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Holds how mounts share a file that they all use without a pause (P42). */
+@Tag("long")
 class BusyFileTest extends SharingCase {
   private static final int SECONDS = 4;
   private static final int PAGE_BYTES = 4096;
@@ -139,7 +140,6 @@ class BusyFileTest extends SharingCase {
   }
 
   @Test
-  @Tag("long")
   void neverHoldingIsCaught() {
     assertCaught(
         Patch.of(HOLDING_TIME, "soon && skips == 0", "false"),
@@ -148,7 +148,6 @@ class BusyFileTest extends SharingCase {
   }
 
   @Test
-  @Tag("long")
   void holdingWithoutALimitIsCaught() {
     assertCaught(
         Patch.of(HOLDING_TIME, "2 * waitedNs, limitNs", "2 * waitedNs, Long.MAX_VALUE"),
@@ -157,7 +156,6 @@ class BusyFileTest extends SharingCase {
   }
 
   @Test
-  @Tag("long")
   void fillingTheBufferDuringAHoldIsCaught() {
     assertCaught(
         Patch.of(WriteBack.class, "session.run(this::end);", ""),
@@ -166,7 +164,6 @@ class BusyFileTest extends SharingCase {
   }
 
   @Test
-  @Tag("long")
   void releasingABusyLeaseForAStatIsCaught() {
     assertCaught(
         Patch.of(BUSY_LEASE, "return keeps;", "return false;"),

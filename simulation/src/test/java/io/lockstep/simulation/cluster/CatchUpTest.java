@@ -15,6 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the copy of a growing log ends, and that its writer goes on meanwhile (P42). */
+@Tag("long")
 class CatchUpTest extends SharingCase {
   private static final int READS_MAX = 16;
 
@@ -35,7 +36,6 @@ class CatchUpTest extends SharingCase {
   }
 
   @Test
-  @Tag("long")
   void countingTheFirstReadAsHoldingTimeIsCaught() {
     assertCaught(
         Patch.of(HOLDING_TIME, "waitedNs + firstNs +", "waitedNs +"),

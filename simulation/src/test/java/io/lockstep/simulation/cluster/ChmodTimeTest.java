@@ -11,11 +11,13 @@ import io.lockstep.metadata.namespace.Namespace;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Request;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The ctime that a program has seen after a chmod stays until the next change (P27). */
 class ChmodTimeTest {
   @Test
+  @Tag("long")
   void queuedChmodLeavesTheCtimeOfALaterWrite() {
     reportOvertakesAChmod();
     Patch bug =
@@ -50,6 +52,7 @@ class ChmodTimeTest {
   }
 
   @Test
+  @Tag("long")
   void withNamesSyncEvenTheCtimeOfAChmodOutlivesItsMount() {
     dieAfterAChmodToTheSameMode();
     Patch bug =

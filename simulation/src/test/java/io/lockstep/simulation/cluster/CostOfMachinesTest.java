@@ -15,12 +15,14 @@ import io.lockstep.wire.message.Request.BodyCase;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Counts what an operation costs in a small cluster and in one with twice as many machines. Each
  * machine has a storage daemon and a mount, and files have three replicas in both.
  */
+@Tag("long")
 class CostOfMachinesTest {
   private static final int FILES = 100;
   private static final int FILE_BYTES = 4_096;

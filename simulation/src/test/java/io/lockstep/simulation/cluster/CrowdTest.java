@@ -25,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** What the mounts of one job cost the master, when they all use the same directories. */
+@Tag("long")
 class CrowdTest extends ReadersCase {
   private static final int MESSAGES_MAX = 60;
 
@@ -157,14 +158,12 @@ class CrowdTest extends ReadersCase {
   }
 
   @Test
-  @Tag("long")
   void keepingAnUnusedLeaseThroughAllNoticesIsCaught() {
     Patch.of("io.lockstep.fs.vfs.DirectoriesInUse", "use.notices++ < NOTICES_MAX", "true")
         .assertCaughtBy(() -> new CrowdTest().theLargestCrowdThatGetsNoticesIsCheapEnough());
   }
 
   @Test
-  @Tag("long")
   void aNoticeForEachHolderAndChangeIsCaught() {
     Patch.of(NameLeases.class, "notices > NOTICES_MAX", "false")
         .assertCaughtBy(() ->

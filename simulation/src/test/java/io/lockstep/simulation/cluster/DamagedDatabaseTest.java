@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests what becomes of a daemon with a damaged database (P36). */
+@Tag("long")
 class DamagedDatabaseTest {
   /** The directories whose database reports damage. */
   private final Set<Path> rotten = new HashSet<>();
@@ -298,7 +299,6 @@ class DamagedDatabaseTest {
   }
 
   @Test
-  @Tag("long")
   void powerMayFailAtEachStepIntoQuarantine() {
     for (int operations = 0; operations < 24; operations++) {
       try (RollbackCase it = withFile(2)) {
@@ -331,7 +331,6 @@ class DamagedDatabaseTest {
   }
 
   @Test
-  @Tag("long")
   void givingUpWithoutASoundCopyIsCaught() {
     Patch.of("io.lockstep.metadata.catalogue.CopyJudge", "if (damaged &&", "if (false &&")
         .assertCaughtBy(
@@ -339,7 +338,6 @@ class DamagedDatabaseTest {
   }
 
   @Test
-  @Tag("long")
   void endingTheRunOfALastCopyIsCaught() {
     Patch.of(
             "io.lockstep.metadata.sets.TrustTable",
@@ -351,7 +349,6 @@ class DamagedDatabaseTest {
   }
 
   @Test
-  @Tag("long")
   void endingARunThatTheLogStillCountsOnIsCaught() {
     Patch.of("io.lockstep.metadata.server.sets.OldCopies", ": takesWrites(set, daemon)", ": false")
         .assertCaughtBy(
@@ -359,7 +356,6 @@ class DamagedDatabaseTest {
   }
 
   @Test
-  @Tag("long")
   void waitingForABlockedRebuildIsCaught() {
     Patch.of("io.lockstep.metadata.catalogue.CopyJudge", "row.getUnlistable()", "false")
         .assertCaughtBy(
@@ -367,7 +363,6 @@ class DamagedDatabaseTest {
   }
 
   @Test
-  @Tag("long")
   void makingNoRoomIsCaught() {
     Patch.of("io.lockstep.storage.server.replicas.RebuildRoom", "bytes > 0", "false")
         .assertCaughtBy(() -> new DamagedDatabaseTest().diskThatIsOverHalfFullIsRebuilt());

@@ -16,6 +16,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -28,6 +29,7 @@ class DataSyncTest {
   private static final int PAGE_BYTES = 4096;
 
   @Test
+  @Tag("long")
   void dataSyncLeavesTheTimesToFsync() {
     overwriteAndSync();
     Patch.of(DIRECT_WRITE, "setDurability(durability)", "setDurability(Durability.DATA_AND_TIMES)")
@@ -67,6 +69,7 @@ class DataSyncTest {
   }
 
   @Test
+  @Tag("long")
   void growthUnderDataSyncSurvivesAPowerCut() {
     appendAndCutThePower();
     Patch.of(

@@ -6,12 +6,14 @@ import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.wire.message.Request;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An fsync covers the writes that had returned on other mounts (I3). */
 class ForeignSyncTest {
 
   @Test
+  @Tag("long")
   void fsyncRecallsTheBufferOfAnotherMount() {
     CoherenceRules mutant =
         new CoherenceRules() {
@@ -24,6 +26,7 @@ class ForeignSyncTest {
   }
 
   @Test
+  @Tag("long")
   void lateAnswerToAnEarlierSyncDoesNotCount() {
     CoherenceRules mutant =
         new CoherenceRules() {

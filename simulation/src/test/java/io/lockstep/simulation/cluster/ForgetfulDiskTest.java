@@ -11,12 +11,14 @@ import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Request;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** One disk forgets what it has synced, and no stamp shows that (P55). */
+@Tag("long")
 class ForgetfulDiskTest {
   private static final int MIB = 1 << 20;
 

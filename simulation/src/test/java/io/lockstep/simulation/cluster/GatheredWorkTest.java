@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -34,6 +35,7 @@ class GatheredWorkTest {
   private static final long SAVE_NS = 40_000_000;
 
   @Test
+  @Tag("long")
   void backgroundWorkAddsAtMostHalfAFlushToASave() {
     saveForTenSeconds();
     Patch.of(BATCHER, "gathers && file", "false && file")
@@ -56,6 +58,7 @@ class GatheredWorkTest {
   }
 
   @Test
+  @Tag("long")
   void fileInConstantUseKeepsItsMarkBesideSaves() {
     overwriteBesideSaves();
     Patch.of(CYCLES, "return !cycled", "return true")
@@ -95,11 +98,13 @@ class GatheredWorkTest {
   }
 
   @Test
+  @Tag("long")
   void largerFileDoesNotWait() {
     assertNeeded("Convert.allocated(orphan) <= OrphanAge.SMALL_BYTES", 1 << 20, it -> {});
   }
 
   @Test
+  @Tag("long")
   void nothingWaitsOnAFullDisk() {
     assertNeeded(
         "freeBytes >= OrphanAge.SCARCE_BYTES",
@@ -108,6 +113,7 @@ class GatheredWorkTest {
   }
 
   @Test
+  @Tag("long")
   void nothingWaitsAtAFullQuota() {
     assertNeeded(
         "!Quota.of(state, namespace, orphan.getVolume()).isNearlyUsed()",

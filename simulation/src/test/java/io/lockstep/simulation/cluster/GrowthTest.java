@@ -43,9 +43,11 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests volumes of many replica sets (P22) in a simulated cluster with two mounts. */
+@Tag("long")
 class GrowthTest {
   /** The set of each file. A file holds its own name. */
   private final Map<String, Long> sets = new LinkedHashMap<>();

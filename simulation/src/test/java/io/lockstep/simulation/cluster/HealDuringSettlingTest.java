@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -33,6 +34,7 @@ class HealDuringSettlingTest {
       };
 
   @Test
+  @Tag("long")
   void healDoesNotCopyFromAMemberThatIsSettledLate() {
 
     assertCaught(
@@ -52,6 +54,7 @@ class HealDuringSettlingTest {
   }
 
   @Test
+  @Tag("long")
   void healDoesNotUseAnAnswerFromBeforeTheSettling() {
     HealRules mutant = RepairVariant.UNDOES_SETTLING.rules();
     assertCaught(

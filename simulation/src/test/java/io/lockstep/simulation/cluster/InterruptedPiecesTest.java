@@ -13,6 +13,7 @@ import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Members restart in the middle of work that spans the two pieces of a file (P3, P26). */
@@ -21,6 +22,7 @@ class InterruptedPiecesTest {
   private static final int START = SEGMENT - 3;
 
   @Test
+  @Tag("long")
   void writeAcrossPiecesOutlastsAnOrderlyRestart() {
     assertThat(restartBetweenThePieces()).isEqualTo(ErrorCode.OK);
     Patch breaksOff =
@@ -44,6 +46,7 @@ class InterruptedPiecesTest {
   }
 
   @Test
+  @Tag("long")
   void shrinkWaitsForTheSizeOfASegmentWhoseLeaseIsEnding() {
     assertThat(appendAfterAShrink()).startsWith("abcd!");
     Patch skips =
@@ -79,6 +82,7 @@ class InterruptedPiecesTest {
   }
 
   @Test
+  @Tag("long")
   void fileIsSettledAgainIfPowerFailsWhileItWaitsForASegment() {
     cutPowerDuringSettling();
     Patch settlesOnce =

@@ -9,6 +9,7 @@ import io.lockstep.fs.vfs.Files;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.RenameMode;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -106,6 +107,7 @@ class ListedEntriesTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void firstLookupLendsNoAttributes() throws Exception {
     holdsOnlyWithout(
         Patch.of("io.lockstep.fs.kernel.Timeouts", "&& known.test(node)", ""),

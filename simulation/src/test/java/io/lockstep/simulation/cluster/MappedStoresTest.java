@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -102,6 +103,7 @@ class MappedStoresTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void pagesAreFilledUnderTheExclusiveLease() throws Exception {
     holdsOnlyWithout(
         Patch.of("io.lockstep.replication.leases.LockOp", "fills ? Kind.FILL : kind", "kind"),
@@ -110,6 +112,7 @@ class MappedStoresTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void recallWaitsForAWriteBackThatNoDropWaitsFor() throws Exception {
     holdsOnlyWithout(
         Patch.of(PAGES, "afterWriteBacks(() -> endRound(served))", "endRound(served)"),
@@ -118,6 +121,7 @@ class MappedStoresTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void recallWaitsForMoreStoresThanOneDropWritesBack() throws Exception {
     holdsOnlyWithout(
         Patch.of(PAGES, "!busy && served() == servedBefore", "true"),
@@ -151,6 +155,7 @@ class MappedStoresTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void storeThatHasOutlivedItsLeaseFailsAndUndoesNothing() throws Exception {
     holdsOnlyWithout(
         Patch.of(PAGES, "stores.isWritingBack() || stores.isUndropped()", "false"),

@@ -13,6 +13,7 @@ import io.lockstep.wire.message.LockAction;
 import io.lockstep.wire.message.Request;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An outage fails no call whose work is in conflict with no other mount's (P32, P33). */
@@ -20,6 +21,7 @@ class NeedlessErrorsTest {
   private static final int SEGMENT = 4096;
 
   @Test
+  @Tag("long")
   void writeSurvivesAReportToANewLockdThatHasEndedTheSession() {
     reportAfterTheEnd();
     Patch bug =
@@ -59,6 +61,7 @@ class NeedlessErrorsTest {
   }
 
   @Test
+  @Tag("long")
   void syncedWriteThatWaitsOnlyForItsReportOutlastsTheLease() {
     expireDuringASecondReport();
     Patch bug =
@@ -94,6 +97,7 @@ class NeedlessErrorsTest {
   }
 
   @Test
+  @Tag("long")
   void unsentBytesOfADeletedFileAreNoLoss() {
     deleteBeforeTheBytesArrive();
     Patch bug = Patch.of("io.lockstep.replication.writes.Losses", "deleted = true;", "");
@@ -124,6 +128,7 @@ class NeedlessErrorsTest {
   }
 
   @Test
+  @Tag("long")
   void callInASecondOutageIsNotBlamedForALockLostInTheFirst() {
     expireAgainBeforeTheNextRenewal();
     Patch bug = Patch.of("io.lockstep.fs.client.MasterSession", "verdictNs = nowNs();", "");

@@ -20,11 +20,13 @@ import io.lockstep.wire.message.SettleObject;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Requests reach the last of three members after it has fallen out of step. */
 class OutOfStepMemberTest {
   @Test
+  @Tag("long")
   void writerThatMissedAnEpochAsksNoFormerMember() {
     appendAfterMissingAnEpoch();
     Patch anyEpoch =
@@ -60,6 +62,7 @@ class OutOfStepMemberTest {
   }
 
   @Test
+  @Tag("long")
   void restartedMemberRefusesItselfAsASource() {
     copyFromAnUnhealedObject();
     Patch noSender =

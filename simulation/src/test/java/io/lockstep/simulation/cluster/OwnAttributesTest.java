@@ -55,6 +55,7 @@ class OwnAttributesTest {
 
   /** As SQLite does with each journal, if it runs as root. */
   @Test
+  @Tag("long")
   void chownOfANewFileToItsOwnerMovesItsCtimeWithoutTheMaster() {
     chownANewFile();
     Patch.of("io.lockstep.fs.vfs.AttributeCalls", "holder.tryMarkChanged(known)", "false")

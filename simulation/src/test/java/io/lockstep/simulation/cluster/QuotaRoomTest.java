@@ -171,6 +171,7 @@ class QuotaRoomTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void fallocateKeepsItsRoomFromOthers() throws Exception {
     holdsOnlyWithout(
         Patch.of(
@@ -188,6 +189,7 @@ class QuotaRoomTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void writingCountedBlocksAddsNothing() throws Exception {
     holdsOnlyWithout(
         Patch.of(

@@ -16,6 +16,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An event loop answers a small read by the rules of the disk agent, and never waits (P49). */
@@ -30,6 +31,7 @@ class ReadsAtOnceTest {
   private static final int READS = 20;
 
   @Test
+  @Tag("long")
   void anOldEpochIsRefused() {
     readAtAnOldEpoch();
     Patch.of(OBJECT_READ, "checkRequest(agent);", "")
@@ -56,6 +58,7 @@ class ReadsAtOnceTest {
   }
 
   @Test
+  @Tag("long")
   void checksumsAreLoadedByTheAgent() {
     readUnloadedChecksums();
     Patch.of(
@@ -76,6 +79,7 @@ class ReadsAtOnceTest {
   }
 
   @Test
+  @Tag("long")
   void readsOfABadSectorDoNotTryItSideBySide() {
     readABadSector();
     Patch.of(

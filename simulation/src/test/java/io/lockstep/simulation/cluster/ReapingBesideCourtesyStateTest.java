@@ -10,11 +10,13 @@ import io.lockstep.wire.message.CreateSnapshot;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The master keeps deleted files for a mount that is away, but no half copy (P15, P32). */
 class ReapingBesideCourtesyStateTest {
   @Test
+  @Tag("long")
   void halfCopyIsDeletedWhileAMountIsAway() {
     loseTheLeaderDuringACopy();
     Patch bug =

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A heal reads and stores once what versions and clones of an image share (P40, P41). */
+@Tag("long")
 class RebuiltVersionsTest {
   private static final long ONCE_MAX = 13 * IMAGE_BYTES / 10;
   private static final String REUSING = "io.lockstep.storage.server.repair.BlockReuse";
@@ -84,7 +85,6 @@ class RebuiltVersionsTest {
   }
 
   @Test
-  @Tag("long")
   void healingAnImageAndItsCloneAtOnceIsCaught() {
     assertThat(
             Patch.of(Healer.class, "busyKin.add(item.kin);", "")
@@ -110,7 +110,6 @@ class RebuiltVersionsTest {
   }
 
   @Test
-  @Tag("long")
   void trustingTheFirstAnswerIsCaught() {
     assertThat(
             Patch.of(REUSING, "still.and(", "still.or(")
@@ -141,7 +140,6 @@ class RebuiltVersionsTest {
   }
 
   @Test
-  @Tag("long")
   void ignoringThePendingMarkOfADonorIsCaught() {
     assertThat(
             Patch.of(SharedListing.class, "!isMissed(relative, marks)", "true")
@@ -171,7 +169,6 @@ class RebuiltVersionsTest {
   }
 
   @Test
-  @Tag("long")
   void trustingEveryDonorIsCaught() {
     assertThat(
             Patch.of(REUSING, "trusted ?", "true ?")
@@ -285,7 +282,6 @@ class RebuiltVersionsTest {
   }
 
   @Test
-  @Tag("long")
   void takingMarksAfterTheReportIsCaught() {
     assertThat(
             Patch.of(Healer.class, "return !reported;", "return true;")

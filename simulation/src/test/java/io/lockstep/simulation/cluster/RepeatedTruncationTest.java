@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** journald truncates its file to the same size after each entry, to wake its readers (P18). */
@@ -43,6 +44,7 @@ class RepeatedTruncationTest {
   }
 
   @Test
+  @Tag("long")
   void reservedSpaceIsFreed() {
     reserveHere();
     Patch.of("io.lockstep.replication.writes.Allocate", "file.beforeAllocation();", "")
@@ -59,6 +61,7 @@ class RepeatedTruncationTest {
   }
 
   @Test
+  @Tag("long")
   void spaceThatAnotherMountHasReservedIsFreed() {
     reserveElsewhere();
     Patch.of(FILE_WRITES, "truncated = false;\n    trimmedSize = UNTRIMMED;", "truncated = false;")

@@ -42,6 +42,7 @@ class ReplacingRenameTest extends BehindCase {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void newContentsSurviveAPowerCut(Way way) {
     replaceAndCutPower(way);
     String name = way.name();

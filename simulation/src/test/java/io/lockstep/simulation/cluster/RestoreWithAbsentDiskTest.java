@@ -12,6 +12,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.Request;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The master is restored from a backup while a disk is away, which returns later (P31). */
@@ -19,6 +20,7 @@ class RestoreWithAbsentDiskTest {
   private static final int SEGMENT = 4096;
 
   @Test
+  @Tag("long")
   void fileThatIsKnownOnlyFromASegmentDoesNotReadAsEmpty() {
     restoreWithoutTheFirstPiece();
     Patch trustsSize = Patch.of(MissingSets.class, "file.getSize() > 0", "true");
@@ -91,6 +93,7 @@ class RestoreWithAbsentDiskTest {
   }
 
   @Test
+  @Tag("long")
   void nextRestoreDoesNotWaitForAReplicaThatWasPutAside() {
     restoreTwice();
     Patch leavesNone =

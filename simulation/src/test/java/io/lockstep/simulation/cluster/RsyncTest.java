@@ -15,6 +15,7 @@ import io.lockstep.wire.message.Request.BodyCase;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The calls of rsync, which with --inplace truncates each file to the size that it has (P18). */
@@ -127,6 +128,7 @@ class RsyncTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void truncationToAnotherSizeIsExecuted() throws Exception {
     holdsOnlyWithout(
         Patch.of("io.lockstep.replication.buffer.WriteBuffer", "set.getSize() != size", "false"),
@@ -135,6 +137,7 @@ class RsyncTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void truncationRemovesSetuid() throws Exception {
     holdsOnlyWithout(
         Patch.of(
@@ -158,6 +161,7 @@ class RsyncTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void truncationFreesTheSpaceBehindTheEnd() throws Exception {
     holdsOnlyWithout(
         Patch.of(CONTENT, "file.firstLease().isAwaited() || file.isTrimmedTo(size)", "true"),

@@ -8,6 +8,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.wire.message.Request.BodyCase;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** One mount runs a file that another one wants to change, or the other way round (P60). */
@@ -104,6 +105,7 @@ class RunningProgramsTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void newLeaderKnowsWhatRuns() throws Exception {
     holdsOnlyWithout(
         Patch.of("io.lockstep.metadata.server.Control", "renewal.hasPrograms()", "false"),

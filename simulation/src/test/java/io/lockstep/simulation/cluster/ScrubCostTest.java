@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A scrub costs what the disk holds, and no move waits for a routine one. */
+@Tag("long")
 class ScrubCostTest {
   private static final int VERSIONS = 10;
 
@@ -56,7 +57,6 @@ class ScrubCostTest {
   }
 
   @Test
-  @Tag("long")
   void trustInADamagedRelativeIsCaught() {
     assertThat(
             Patch.of(Scrubber.class, "!reading.isSound()", "false")

@@ -243,6 +243,7 @@ class SegmentRacesTest {
   }
 
   @Test
+  @Tag("long")
   void leaseThatCameAfterItsWriteHadGivenUpEndsBeforeThatOfTheFile() {
     writeUnderALateLease();
     Patch.of("io.lockstep.replication.segments.FileParts", "!segment.lease().isIdle()", "false")
@@ -268,6 +269,7 @@ class SegmentRacesTest {
   }
 
   @Test
+  @Tag("long")
   void lateAnswerToAFormerReleaseLetsNoFileGoBeforeItsSegment() {
     answerAFormerReleaseLate();
     Patch.of("io.lockstep.replication.leases.FileLease", "lease == awaitedRelease", "true")

@@ -224,6 +224,7 @@ class SegmentTruncationsTest implements AutoCloseable {
   }
 
   @Test
+  @Tag("long")
   void fileWithAFullListOfCutsEmptiesItsSegments() {
     it.first.stat();
     long backup = backup();
@@ -244,6 +245,7 @@ class SegmentTruncationsTest implements AutoCloseable {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("long")
   void cutIsWholeOrAbsentWheneverAllLosePower(boolean restoresFirst) {
     Set<String> found = new TreeSet<>();
     AtomicInteger left = new AtomicInteger(-1);

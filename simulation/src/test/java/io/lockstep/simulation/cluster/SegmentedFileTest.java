@@ -29,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -197,6 +198,7 @@ class SegmentedFileTest {
 
   /** The patch saves the truncations that would fill the list. */
   @Test
+  @Tag("long")
   void truncationWithAFullListOfCutsThatMeetsAnAbsentSetLeavesAShortFileThatWorks() {
     Patch.of(
             "io.lockstep.replication.segments.Reshape", "earlier < SegmentTruncations.MAX", "false")

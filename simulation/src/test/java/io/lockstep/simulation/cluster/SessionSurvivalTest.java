@@ -15,11 +15,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A mount that reaches the master in time has a session that it can use (P5, P11, P32). */
 class SessionSurvivalTest {
   @Test
+  @Tag("long")
   void mountIsNotDismissedForARecallThatItCouldNotHear() {
     returnJustInTime();
     Patch bug =
@@ -52,6 +54,7 @@ class SessionSurvivalTest {
   }
 
   @Test
+  @Tag("long")
   void renewalsDoNotWaitBehindARequestOfAnOldConnection() {
     reconnectWhileARequestWaits();
     Patch bug =
@@ -78,6 +81,7 @@ class SessionSurvivalTest {
   }
 
   @Test
+  @Tag("long")
   void repeatedOpenGetsNoSessionThatIsEnding() {
     repeatAnOpenAsItsSessionExpires();
     Patch bug =

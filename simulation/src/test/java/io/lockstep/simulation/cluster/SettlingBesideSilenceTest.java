@@ -7,6 +7,7 @@ import io.lockstep.core.patch.Patch;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** How long a silent member holds up the files of a dead mount (P1, P5). Its timeout is 4 s. */
@@ -15,6 +16,7 @@ class SettlingBesideSilenceTest {
   private static final String WAIT = "the wait after the session's end";
 
   @Test
+  @Tag("long")
   void queuedFilesWaitForASilentMemberOnlyOnce() {
     settleManyFiles();
     for (Patch bug :
@@ -40,6 +42,7 @@ class SettlingBesideSilenceTest {
   }
 
   @Test
+  @Tag("long")
   void sweepDoesNotWaitForAMemberThatIsKnownToBeSilent() {
     loseTheLeaderToo();
     Patch bug = Patch.of("io.lockstep.metadata.server.sets.DirtyFiles", "silent == null", "true");

@@ -9,11 +9,13 @@ import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A mount that has given way to another one sends no write until it has a new lease (P33). */
 class SuspendedWriteTest {
   @Test
+  @Tag("long")
   void writeIsNotRepeatedWhenItsConnectionBreaks() {
     breakTheConnectionAfterGivingWay();
     Patch bug =

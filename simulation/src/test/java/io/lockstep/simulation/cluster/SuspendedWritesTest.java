@@ -156,6 +156,7 @@ class SuspendedWritesTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void workIsLostOnlyForACause(Scene scene) {
     scene.run();
   }

@@ -8,9 +8,11 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.vfs.OpenMode;
 import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests a write that only the roomiest of three disks has taken. */
+@Tag("long")
 class UnevenDisksTest extends BehindCase {
   @Test
   void fileStaysUsableAndNoMemberFails() {

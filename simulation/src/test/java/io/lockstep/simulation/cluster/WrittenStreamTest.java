@@ -8,6 +8,7 @@ import io.lockstep.replication.buffer.WriteWindow;
 import io.lockstep.replication.leases.FileLease;
 import io.lockstep.wire.Peer;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A stream fills its link, and no more. All times are those of the simulation. */
@@ -62,6 +63,7 @@ class WrittenStreamTest {
   }
 
   @Test
+  @Tag("long")
   void distantMemberGetsSeveralRequestsAtOnce() {
     fillsADistantLink();
     Patch.of(FileLease.class, "ops.any(LockOp::bypassesBuffer)", "ops.any(LockOp::isChange)")
@@ -76,6 +78,7 @@ class WrittenStreamTest {
   }
 
   @Test
+  @Tag("long")
   void slowLinkGetsOnlyAShortQueue() {
     keepsTheQueueShort();
     Patch.of(WriteWindow.class, "StrictMath.exp(-spans)", "1")
@@ -89,6 +92,7 @@ class WrittenStreamTest {
   }
 
   @Test
+  @Tag("long")
   void killedWriteThatWasHeldBackIsNotSent() {
     dropsAKilledWrite();
     Patch.of("io.lockstep.replication.client.ObjectContent", "waits.isGivenUp()", "false")

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What rounds send over a slow link, and how well they use it. All times are virtual. */
+@Tag("long")
 class MirrorCostsTest {
   private final MirrorStage stage = new MirrorStage(1, 2, 0);
   private final TwoSites sites = stage.sites;
@@ -60,14 +61,12 @@ class MirrorCostsTest {
   }
 
   @Test
-  @Tag("long")
   void rateIsKept() {
     stage.write("image", 0, 4 * MIB);
     assertThat(firstCopy(200_000).bytesPerSecond(4 * MIB)).isBetween(170_000L, 210_000L);
   }
 
   @Test
-  @Tag("long")
   void unchangedAndMovedTreesCostNothing() {
     stage.fill("small", 2, 0);
     firstCopy(0);

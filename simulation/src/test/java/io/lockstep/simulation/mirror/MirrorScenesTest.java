@@ -28,6 +28,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Failures of a round that random seeds meet too rarely, and what the check finds. */
+@Tag("long")
 class MirrorScenesTest {
   private final MirrorStage stage = new MirrorStage(1, 2, 0);
   private final TwoSites sites = stage.sites;
@@ -49,7 +50,6 @@ class MirrorScenesTest {
   }
 
   @Test
-  @Tag("long")
   void roundGoesOnWithinALargeFile() {
     SlowLink link = copyPartOfAnImage();
     assertThat(sites.row().getRecord().getReport().getDoneBytes()).isGreaterThan(4L * MIB);
@@ -59,7 +59,6 @@ class MirrorScenesTest {
   }
 
   @Test
-  @Tag("long")
   void positionPassesNoBytesThatAPowerCutLoses() {
     sites.checkpointNs(SECOND_NS);
     stage.write("image", 0, 12 * MIB);

@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -127,6 +128,7 @@ class BackupDirectoryTest {
   }
 
   @Test
+  @Tag("long")
   void takingADamagedBackupIsCaught() {
     String path = data.toString();
     Patch.of(BackupDirectory.class, "!arrival.crc.matches()", "false")
@@ -134,6 +136,7 @@ class BackupDirectoryTest {
   }
 
   @Test
+  @Tag("long")
   void takingTheReserveIsCaught() {
     String path = data.toString();
     Patch.of(BackupDirectory.class, "spareBytes < bytes || !space.tryTake(bytes, nowNs)", "false")

@@ -96,6 +96,7 @@ class RocksDamageTest {
   }
 
   @Test
+  @Tag("long")
   void overlookingAHoleIsCaught() {
     String top = root.toString();
     assertThat(

@@ -25,6 +25,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -154,6 +155,7 @@ class ClientVolumesTest {
   }
 
   @Test
+  @Tag("long")
   void takingStagedBytesBeforeTheRightsAreCheckedIsCaught() {
     String path = directory.toString();
     Patch.of(StorageDaemon.class, "admission.mayWrite(responder.peer(), set)", "true")
@@ -161,6 +163,7 @@ class ClientVolumesTest {
   }
 
   @Test
+  @Tag("long")
   void takingBytesFromAnyDaemonIsCaught() {
     String path = directory.toString();
     Patch.of(Relay.class, "relayed && config", "false && config")

@@ -26,6 +26,7 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** DiffObjects and DigestObject on a real filesystem, which has holes, unlike the simulator's. */
@@ -188,6 +189,7 @@ class ObjectDiffTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void trustingAHoleIsCaught() {
     String directory = root.toString();
     Patch.of(BlockPlaces.class, "addLost(new Range(at, holeEnd),", "addLost(Range.NONE,")

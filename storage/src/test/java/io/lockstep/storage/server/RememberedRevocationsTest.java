@@ -9,6 +9,7 @@ import io.lockstep.storage.directory.RevocationFile;
 import io.lockstep.storage.server.replicas.RememberedRevocations;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -51,6 +52,7 @@ class RememberedRevocationsTest {
   }
 
   @Test
+  @Tag("long")
   void daemonThatStoresNothingIsCaught() {
     String directory = root.toString();
     Patch.of(RememberedRevocations.class, "file.write(all);", "file.write(List.of());")

@@ -18,6 +18,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -104,6 +105,7 @@ class InlineRowsTest {
   }
 
   @Test
+  @Tag("long")
   void mutantsAreCaught() {
     String directory = root.toString();
     for (String promise : List.of("inline::totalBytes", "inline::count")) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
 import java.io.IOException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The ballast of a master, on a disk that is counted in MiB. */
@@ -72,6 +73,7 @@ class RoomRuleTest {
   }
 
   @Test
+  @Tag("long")
   void wearingTheBallastDownIsCaught() {
     Patch.of("io.lockstep.tools.room.RoomRule", "reachedBytes + ENOUGH_BYTES", "ENOUGH_BYTES")
         .assertCaughtBy(() -> new RoomRuleTest().shortageEndsOnlyWhenTheBallastIsBack());

@@ -33,6 +33,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class MasterClientTest {
@@ -163,6 +164,7 @@ class MasterClientTest {
   }
 
   @Test
+  @Tag("long")
   void leavingALeaderThatRenewsIsCaught() {
     Patch.of(MasterRoute.class, "leader.hasRenewedSince(tried, nowNs() - TRY_NS)", "false")
         .assertCaughtBy(

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A server hangs up on a write, and the client repeats all that is unanswered (P11, P44). */
@@ -84,6 +85,7 @@ class HangUpTest {
   }
 
   @Test
+  @Tag("long")
   void repeatingUnsentWritesFirstIsCaught() {
     Patch.of(NettyPeer.class, "failed.addAll(takeWaiting())", "failed.addAll(0, takeWaiting())")
         .assertCaughtBy(() -> new HangUpTest().laterWritesAreRepeatedInTheirOrder());

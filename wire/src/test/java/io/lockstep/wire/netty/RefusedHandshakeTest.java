@@ -10,6 +10,7 @@ import io.lockstep.wire.identity.Holder;
 import io.lockstep.wire.identity.Role;
 import io.lockstep.wire.message.HelloReply;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** How a refused handshake ends the calls that have waited for it (I10). */
@@ -67,6 +68,7 @@ class RefusedHandshakeTest {
   }
 
   @Test
+  @Tag("long")
   void passingOnTheCodeIsCaught() {
     Patch.of(ClientHandshake.class, "passes ? ErrorCode.DISCONNECTED : code", "code")
         .assertCaughtBy(() ->

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** When the leader takes an automatic backup, and for which daemons (P53). */
@@ -129,6 +130,7 @@ class BackupScheduleTest {
   }
 
   @Test
+  @Tag("long")
   void waitingForTheHourAfterANewVolumeIsCaught() {
     Patch.of(BackupSchedule.class, "lacks(view.changes.urgentIndex())", "lacks(0)")
         .assertCaughtBy(() -> new BackupScheduleTest().burstOfVolumesSharesBackups());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Reply;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class MemberTimesTest {
@@ -30,6 +31,7 @@ class MemberTimesTest {
   }
 
   @Test
+  @Tag("long")
   void believingTheDaemonsClockIsCaught() {
     Patch.of(MemberTimes.class, "mtimeNs - aheadNs", "mtimeNs")
         .assertCaughtBy(() -> new MemberTimesTest().writeKeepsItsAgeWhateverTheDaemonsClockShows());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.patch.Patch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class OverloadGraceTest {
@@ -45,6 +46,7 @@ class OverloadGraceTest {
   }
 
   @Test
+  @Tag("long")
   void excusingForEverIsCaught() {
     Patch.of(OverloadGrace.class, "nowNs - firstReportNs < EXCUSED_MAX_NS", "true")
         .assertCaughtBy(() -> new OverloadGraceTest().reportsThatGoOnForAMinuteCount());

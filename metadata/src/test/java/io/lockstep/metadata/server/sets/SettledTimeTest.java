@@ -8,6 +8,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Timestamp;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SettledTimeTest {
@@ -47,6 +48,7 @@ class SettledTimeTest {
   }
 
   @Test
+  @Tag("long")
   void hidingAnUnreportedWriteIsCaught() {
     Patch.of(SettledTime.class, "if (!missed)", "if (true)")
         .assertCaughtBy(() -> new SettledTimeTest().unreportedWriteMovesTheTime());

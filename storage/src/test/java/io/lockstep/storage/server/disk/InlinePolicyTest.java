@@ -40,6 +40,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -324,6 +325,7 @@ class InlinePolicyTest {
   }
 
   @Test
+  @Tag("long")
   void mutantsAreCaught() throws IOException {
     assertCatches(
         InlinePolicyTest::largerObjectIsAFile,

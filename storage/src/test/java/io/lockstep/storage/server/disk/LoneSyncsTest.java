@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.ManualAgent;
 import io.lockstep.core.patch.Patch;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** When a disk agent may wait for a sync itself. */
@@ -53,6 +54,7 @@ class LoneSyncsTest {
   }
 
   @Test
+  @Tag("long")
   void mutantsAreCaught() {
     for (String bound : List.of("tookNs < SLOW_NS", "writtenBytes <= BYTES_MAX")) {
       Patch.of(LoneSyncs.class, bound, "true")

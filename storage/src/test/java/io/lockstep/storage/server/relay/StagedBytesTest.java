@@ -6,6 +6,7 @@ import io.lockstep.core.patch.Patch;
 import io.lockstep.wire.Payload;
 import java.nio.ByteBuffer;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -69,6 +70,7 @@ class StagedBytesTest {
         "other.mount == key.mount && other.number < lowWater; other.number < lowWater",
         "other.number < lowWater; false"
       })
+  @Tag("long")
   void brokenLimitIsCaught(String rule, String mutant) {
     Patch.of(StagedBytes.class, rule, mutant)
         .assertCaughtBy(

@@ -3,6 +3,7 @@ package io.lockstep.wire.netty.room;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.patch.Patch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class OldestRequestTest {
@@ -22,6 +23,7 @@ class OldestRequestTest {
   }
 
   @Test
+  @Tag("long")
   void takingAnyAnswerForProgressIsCaught() {
     Patch.of(OldestRequest.class, "unanswered.iterator().next().equals(request)", "true")
         .assertCaughtBy(() -> new OldestRequestTest().onlyTheOldestRequestCounts());
