@@ -72,6 +72,9 @@ class ProtocolMutantsTest {
       if (noticed
           && productionPasses.computeIfAbsent(
               run, same -> problems(run, Variants.production()).isEmpty())) {
+        if (seed != mutant.from()) {
+          Seeds.tellOutdated(mutant.change(), mutant.from(), seed);
+        }
         return seed;
       }
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lockstep.core.coverage.RareBranch;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.Variants;
+import java.lang.StackWalker.StackFrame;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -96,11 +97,25 @@ record Seeds(Predicate<Recipe> kind, long first, int triesMax, Pattern symptom) 
       if (found.isPresent()) {
         System.out.printf(
             "%s: seed %d, try %d: %.200s%n", bug, seed, tries, found.get().replace('\n', ' '));
+        if (tries > 1) {
+          tellOutdated(bug, first, seed);
+        }
         assertPasses(seed);
         return true;
       }
     }
     return false;
+  }
+
+  /** Prints the line by which a programmer finds all searches that have become slow. */
+  static void tellOutdated(Object bug, long first, long found) {
+    StackFrame test =
+        StackWalker.getInstance()
+            .walk(frames -> frames.filter(frame -> frame.getClassName().endsWith("Test")).toList())
+            .getLast();
+    System.out.printf(
+        "outdated first seed: %s:%d, %s: replace %d by %d%n",
+        test.getFileName(), test.getLineNumber(), bug, first, found);
   }
 
   /** Must not be called under a patch, because the result is kept. */

@@ -133,6 +133,9 @@ class TreesTest {
       List<String> problems = problems(seed, faults, mutant.get());
       if (!problems.isEmpty()) {
         System.out.println("noticed by seed " + seed + " under " + faults + ": " + problems.get(0));
+        if (seed != from) {
+          Seeds.tellOutdated("its mutant", from, seed);
+        }
         int found = seed;
         assertThat(
                 PRODUCTION.computeIfAbsent(
