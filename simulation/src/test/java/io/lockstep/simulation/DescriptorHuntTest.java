@@ -15,6 +15,7 @@ class DescriptorHuntTest {
   private static final String CONFIRMED = "has confirmed";
 
   @Test
+  @Tag("soak")
   void seedsPass() {
     SEEDS.from(Long.getLong("seed", 1)).assertPass(Integer.getInteger("descriptors.seeds", 1));
   }

@@ -11,6 +11,7 @@ class HabitsHuntTest {
   private static final Seeds FULL = Seeds.with(Feature.FULL_VOLUME);
 
   @Test
+  @Tag("soak")
   void seedsPass() {
     SEEDS.from(Long.getLong("seed", 1)).assertPass(Integer.getInteger("habits.seeds", 1));
   }

@@ -14,7 +14,7 @@ class HandoverHuntTest {
       SEEDS.and(recipe -> recipe.faults().equals(Set.of(Fault.SLOW_LINKS)));
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void seedsPass() {
     SEEDS.from(Long.getLong("seed", 1)).assertPass(Integer.getInteger("handover.seeds", 1));
   }

@@ -10,12 +10,18 @@ import io.lockstep.simulation.faults.Fault;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 class HuntTest {
   /** So many seeds run for each workload and each feature. */
@@ -25,12 +31,39 @@ class HuntTest {
   @EnumSource
   @Tag("long")
   void workloadPassesWithTheShippedSettings(Workload workload) {
-    Seeds.of(workload).and(Recipe::hasShippedSettings).assertPass(SEEDS);
+    shipped(workload).assertPass(SEEDS);
+  }
+
+  private static Seeds shipped(Workload workload) {
+    return Seeds.of(workload).and(Recipe::hasShippedSettings);
+  }
+
+  /** One seed for each feature that neither the seeds of the workloads nor an earlier one has. */
+  static List<Long> seedsOfOtherFeatures() {
+    Set<Feature> missing = EnumSet.allOf(Feature.class);
+    for (Workload workload : Workload.values()) {
+      missing.removeAll(Swarm.recipe(shipped(workload).firstSeed()).features());
+    }
+    // The first seed of a rare feature often has common ones, too.
+    List<Long> seeds =
+        missing.stream()
+            .map(feature -> Seeds.with(feature).firstSeed())
+            .sorted(Comparator.reverseOrder())
+            .collect(Collectors.toCollection(ArrayList::new));
+    seeds.removeIf(seed -> !missing.removeAll(Swarm.recipe(seed).features()));
+    return seeds;
+  }
+
+  @ParameterizedTest
+  @MethodSource("seedsOfOtherFeatures")
+  @Tag("long")
+  void otherFeaturesPass(long seed) {
+    Seeds.assertPasses(seed);
   }
 
   @ParameterizedTest
   @EnumSource
-  @Tag("long")
+  @Tag("soak")
   void featurePasses(Feature feature) {
     Seeds.with(feature).assertPass(SEEDS);
   }

@@ -54,7 +54,7 @@ class RestoreHuntTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void seedWithThreeMastersPasses() {
     Seeds.of(Workload.RESTORES).and(recipe -> recipe.has(Feature.THREE_MASTERS)).assertPass(1);
   }

@@ -44,7 +44,7 @@ class SimulationTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void nothingIsViolatedUnderFaults() {
     long first = Long.getLong("seed", 1);
     int faults = 0;
@@ -74,7 +74,7 @@ class SimulationTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void tinySetsSurviveFaults() {
     int faults = 0;
     for (long seed = 1; seed <= Math.max(1, SEEDS / 6); seed++) {
@@ -91,7 +91,7 @@ class SimulationTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void scatteredWritesEndEqualOnSlowDisks() {
     Set<Fault> faults =
         EnumSet.of(

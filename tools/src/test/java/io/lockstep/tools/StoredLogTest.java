@@ -25,6 +25,7 @@ import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
 import org.apache.ratis.server.raftlog.segmented.LogSegment;
 import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
 import org.apache.ratis.util.SizeInBytes;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -42,14 +43,22 @@ class StoredLogTest {
   @TempDir Path top;
 
   @ParameterizedTest
-  @ValueSource(strings = {"2944d894", "e24f1d5c", "df83ed11", "edd789db", "66e777c4", "f86f8d20"})
+  @ValueSource(strings = {"2944d894", "f86f8d20"})
   void replayGivesTheStoredCheckpoint(String release) throws Exception {
     // The leader may have deleted the entries before its checkpoint.
     replays(release, "master[^/]*", "master-3", 200);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"e24f1d5c", "df83ed11", "edd789db", "66e777c4"})
+  @Tag("soak")
+  void replayOfTheReleasesBetweenGivesTheirCheckpoints(String release) throws Exception {
+    replayGivesTheStoredCheckpoint(release);
+  }
+
   /** Only this log has certificates, the rights of clients, and a mirror's follower. */
   @Test
+  @Tag("long")
   void replayOfAMirrorsSourceGivesItsCheckpoint() throws Exception {
     replays("f86f8d20", "machines/source/master", "machines/source/master", 50);
   }

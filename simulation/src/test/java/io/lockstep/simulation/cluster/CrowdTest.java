@@ -22,6 +22,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** What the mounts of one job cost the master, when they all use the same directories. */
@@ -142,12 +143,19 @@ class CrowdTest extends ReadersCase {
   }
 
   @ParameterizedTest
-  @EnumSource(Order.class)
-  void outputsOfTwoHundredMountsCostEachAtMostTwiceThoseOfTwenty(Order order) {
+  @EnumSource(names = {"IN_TURN", "BESIDE_THE_DEAD"})
+  @Tag("soak")
+  void outputsOfTwoHundredMountsAreAsCheapInOtherOrders(Order order) {
+    outputsOfManyMountsCostEachAtMostTwiceThoseOfTwenty(200, order);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"200, AT_ONCE", "80, IN_TURN", "80, BESIDE_THE_DEAD"})
+  void outputsOfManyMountsCostEachAtMostTwiceThoseOfTwenty(int count, Order order) {
     int few = costOfOutputs(20, order);
 
     assertThat(few).isBetween(1, MESSAGES_MAX - 1);
-    assertThat(new CrowdTest().costOfOutputs(200, order))
+    assertThat(new CrowdTest().costOfOutputs(count, order))
         .isLessThan(MESSAGES_MAX)
         .isLessThanOrEqualTo(2 * few);
   }

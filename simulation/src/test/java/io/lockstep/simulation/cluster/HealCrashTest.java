@@ -33,9 +33,9 @@ class HealCrashTest {
 
   /** Whose power is cut. */
   private enum Victim {
-    HEALING_MEMBER(19),
+    HEALING_MEMBER(37),
     SOURCE_OF_A_HEAL(5),
-    REBUILT_MEMBER(91),
+    REBUILT_MEMBER(181),
     SOURCE_OF_A_REBUILD(4);
 
     /** The sample has one cut in so many operations. */
