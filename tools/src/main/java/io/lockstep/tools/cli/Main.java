@@ -3,6 +3,7 @@ package io.lockstep.tools.cli;
 import io.lockstep.core.IoReason;
 import io.lockstep.core.Outcome;
 import io.lockstep.tools.UserError;
+import io.lockstep.tools.cli.options.CommandGroup;
 import io.lockstep.tools.cli.options.VolumeName;
 import io.lockstep.tools.cli.output.ExitCodes;
 import io.lockstep.tools.cli.output.Words;
@@ -79,14 +80,12 @@ public final class Main implements Callable<Integer> {
             .findFirst()
             .orElse("");
     boolean all = !commands.containsKey(named) || named.equals("completion");
-    boolean upgrade = named.equals("mount") && MountUpgradeCommand.isNamedBy(List.of(words));
     CommandLine lockstep = new CommandLine(new Main());
     lockstep.getCommandSpec().version("lockstep " + Version.TEXT);
     lockstep.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, new GroupedHelp());
     commands.forEach((name, command) -> {
       if (all || name.equals(named) || name.equals(HELP)) {
-        lockstep.addSubcommand(
-            name, upgrade && name.equals(named) ? MountUpgradeCommand.Parent.class : command);
+        lockstep.addSubcommand(name, all ? command : narrowed(name, command, List.of(words)));
       }
     });
     addHelpOptions(lockstep);
@@ -99,6 +98,26 @@ public final class Main implements Callable<Integer> {
         .setExecutionStrategy(new WithAdvice())
         .setParameterExceptionHandler(new OnMisuse())
         .setExecutionExceptionHandler(new OnFailure());
+  }
+
+  /**
+   * The command, or a stand-in that has only the subcommand that {@code words} name. A {@link
+   * CommandGroup} can be replaced, because it has no options of its own.
+   */
+  private static Object narrowed(String name, Class<?> command, List<String> words) {
+    if (name.equals("mount") && MountUpgradeCommand.isNamedBy(words)) {
+      return MountUpgradeCommand.Parent.class;
+    }
+    if (CommandGroup.class.isAssignableFrom(command)
+        && words.size() > 1
+        && words.getFirst().equals(name)) {
+      for (Class<?> below : command.getAnnotation(Command.class).subcommands()) {
+        if (below.getAnnotation(Command.class).name().equals(words.get(1))) {
+          return CommandSpec.create().addSubcommand(words.get(1), new CommandLine(below));
+        }
+      }
+    }
+    return command;
   }
 
   /** Gives {@code --help} and {@code --version} to a command, and to all below it. */

@@ -7,6 +7,7 @@ import io.lockstep.tools.mounts.MountFlags;
 import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
@@ -58,8 +59,14 @@ class HelpTest {
 
   @Test
   void startReadsOnlyTheOptionsOfTheNamedCommand() {
-    assertThat(Main.commandLine("volume", "list").getSubcommands())
-        .containsOnlyKeys("help", "volume");
+    Map<String, CommandLine> read = Main.commandLine("volume", "list").getSubcommands();
+    assertThat(read).containsOnlyKeys("help", "volume");
+    assertThat(read.get("volume").getSubcommands()).containsOnlyKeys("list");
+  }
+
+  @Test
+  void commandWithoutItsSiblingsHasTheSameHelp() {
+    assertThat(printed("volume", "list", "--help")).isEqualTo(printed("help", "volume", "list"));
   }
 
   @Test
