@@ -3,6 +3,7 @@ package io.lockstep.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
+import io.lockstep.core.patch.Patch;
 import io.lockstep.simulation.cluster.PlantedSizeRules;
 import io.lockstep.simulation.cluster.Variants;
 import io.lockstep.simulation.explore.SizeVariant;
@@ -47,6 +48,21 @@ class BurstsTest {
       }
     }
     fail("%s survives %d seeds", bug, SEEDS_MAX);
+  }
+
+  @Test
+  @Tag("long")
+  void randomSeedsFindATruncationThatIsNeverReported() {
+    Patch mutant =
+        Patch.of(
+            "io.lockstep.replication.writes.Resize",
+            "result.complete(",
+            "if (!objectOnly) { file.buffer().told(file.buffer().version()); } result.complete(");
+    Seeds.with(Feature.HEALTHY)
+        .and(Recipe::hasShippedSettings)
+        .from(144)
+        .showing("I15|wrong size")
+        .assertFind("unreported truncation", mutant);
   }
 
   private static boolean isAboutAFile(String problem) {

@@ -102,6 +102,7 @@ public final class MountClient {
             session.threads.waits(),
             rules.lockSeam());
     files.useClusterClock(session.clock, session.clock::isCtimeReplaced);
+    files.useLevel(session::level);
     this.locks =
         new FileLocks(
             session,

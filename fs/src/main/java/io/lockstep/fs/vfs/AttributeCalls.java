@@ -2,6 +2,7 @@ package io.lockstep.fs.vfs;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
+import io.lockstep.replication.writes.Resize;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FileType;
@@ -86,6 +87,9 @@ final class AttributeCalls {
     }
     if (holder.trySetTimes(now, set, handle)) {
       return asked.showChanged(now, false);
+    }
+    if (Resize.isPlain(set)) {
+      return holder.truncate(now, set, handle);
     }
     NameChanges.Execution byContent =
         _ -> {

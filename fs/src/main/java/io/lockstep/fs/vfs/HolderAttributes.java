@@ -8,6 +8,7 @@ import io.lockstep.fs.calls.OperationLog;
 import io.lockstep.replication.client.FileContent;
 import io.lockstep.replication.writes.Descriptor;
 import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.posix.Inodes;
 
@@ -29,6 +30,23 @@ final class HolderAttributes {
     this.names = names;
     this.opener = opener;
     this.files = files;
+  }
+
+  /**
+   * Changes only the size, and returns the attributes after that. They are not for the cache, since
+   * those that the holder does not keep may be as old as {@code of}.
+   */
+  Attributes truncate(Attributes of, SetAttributes change, long handle) throws Outcome {
+    Attributes after = setAttributes(of, change, handle);
+    if (after.getType() == FileType.REGULAR) {
+      return after;
+    }
+    return of.toBuilder()
+        .setSize(after.getSize())
+        .setAllocated(after.getAllocated())
+        .setMtime(after.getMtime())
+        .setCtime(after.hasCtime() ? after.getCtime() : of.getCtime())
+        .build();
   }
 
   /**

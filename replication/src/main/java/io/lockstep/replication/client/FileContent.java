@@ -175,12 +175,13 @@ public interface FileContent {
     return knownSize();
   }
 
-  /** Shortens or extends the file. Returns its new attributes. */
+  /** Shortens or extends the file. Returns as {@link #setAttributes} does. */
   Attributes truncate(long size, Caller caller) throws Outcome;
 
   /**
    * Sets any attributes of the file, also size and times. The next stat shows them. Returns the new
-   * attributes.
+   * attributes. After a truncation that the master has yet to learn, those have no file type, but
+   * only size, blocks and times.
    */
   Attributes setAttributes(SetAttributes request, Descriptor descriptor) throws Outcome;
 

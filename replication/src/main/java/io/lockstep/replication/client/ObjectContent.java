@@ -169,6 +169,11 @@ final class ObjectContent implements Piece, Allocation.Content {
     }
   }
 
+  @Override
+  public long quotaRoomBytes() {
+    return quota.of(file).stream().mapToLong(QuotaBudget::roomBytes).min().orElse(Long.MAX_VALUE);
+  }
+
   private long takeVacant(QuotaBudget from, long offset, int length) throws Outcome {
     long vacant = vacantBytes(offset, length);
     if (vacant > 0 && !from.tryTakeExactly(vacant)) {

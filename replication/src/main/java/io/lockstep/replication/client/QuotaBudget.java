@@ -110,7 +110,9 @@ final class QuotaBudget {
     }
     long unclaimed = unclaimedBytes.get();
     long doubtful = sum(WriteBuffer::doubtfulBytes);
-    long left = Math.min(room.getBytes(), ROOM_BYTES_MAX) - sum(WriteBuffer::unreportedBytes);
+    // Freed blocks count only once the master has them: a deletion may have freed them there, too.
+    long unreported = sum(buffer -> Math.max(0, buffer.unreportedBytes()));
+    long left = Math.min(room.getBytes(), ROOM_BYTES_MAX) - unreported;
     long exact = unclaimed + left - (reports.sentBytes() - countedBytes);
     return new Ceilings(exact - doubtful, exact, left);
   }
@@ -121,6 +123,11 @@ final class QuotaBudget {
 
   boolean isLimited() {
     return ceilingBytes.get() != UNLIMITED;
+  }
+
+  /** How many bytes calls may take without a question to the master. */
+  long roomBytes() {
+    return Math.max(0, ceilingBytes.get() - takenBytes.get());
   }
 
   /** Whether no call has bytes of it. */

@@ -45,6 +45,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
@@ -425,6 +426,11 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
    */
   public void useClusterClock(Clock clock, LongPredicate isCtimeReplaced) {
     session.useClusterClock(clock, isCtimeReplaced);
+  }
+
+  /** Sets who knows the feature level of the cluster (P19). */
+  public void useLevel(IntSupplier level) {
+    session.useLevel(level);
   }
 
   /** A new session, opened at this time, has replaced one that ended. Files can be used again. */

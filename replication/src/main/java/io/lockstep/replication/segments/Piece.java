@@ -44,6 +44,9 @@ public interface Piece {
   /** Takes the blocks that a write adds from the quota, or throws QUOTA_EXCEEDED. -1 is the end. */
   Charge charge(long offset, int length) throws Outcome;
 
+  /** What this mount knows to be left of the tightest quota. Huge without one. Never blocks. */
+  long quotaRoomBytes();
+
   /** Writes at most one payload, and returns where. An offset of -1 appends. */
   long write(long offset, ByteBuffer bytes, Durability durability, Descriptor.Begun begun)
       throws Outcome;

@@ -170,7 +170,8 @@ public final class SegmentedFile {
     HeldFlags.Guard guard = parts.flags().forTruncation();
     try {
       if (!layout.isLogged()) {
-        return head.perform(new Resize(head.file(), request, begun.within(guard)));
+        return head.perform(
+            new Resize(head.file(), request, begun.within(guard), head.quotaRoomBytes()));
       }
     } catch (Outcome e) {
       guard.throwUnlessElsewhere(e);

@@ -3,6 +3,7 @@ package io.lockstep.replication.session;
 import io.lockstep.core.Agent;
 import io.lockstep.core.Clock;
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.Times;
 import io.lockstep.replication.losses.FullSets;
@@ -19,6 +20,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +57,7 @@ public final class MountSession {
 
   private volatile Clock clusterClock;
   private volatile LongPredicate replacedCtimes = _ -> false;
+  private volatile IntSupplier level = () -> FeatureLevel.OLDEST_SERVED;
   private volatile ReclaimRight reclaimRight = ReclaimRight.NONE;
   private volatile int leaseBudget;
   private volatile GrowthTerms growth = GrowthTerms.getDefaultInstance();
@@ -102,6 +105,15 @@ public final class MountSession {
   public void useClusterClock(Clock clock, LongPredicate isCtimeReplaced) {
     clusterClock = clock;
     replacedCtimes = isCtimeReplaced;
+  }
+
+  public void useLevel(IntSupplier known) {
+    level = known;
+  }
+
+  /** The feature level of the cluster, as far as it is known (P19). */
+  public int level() {
+    return level.getAsInt();
   }
 
   /** The time for a change of a file (P27). */

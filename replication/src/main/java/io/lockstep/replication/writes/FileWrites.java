@@ -368,6 +368,7 @@ public final class FileWrites implements LeaseUser {
 
   /** The members have nothing behind this size, not even reserved space. */
   void onTrimmed(long size) {
+    truncated = true;
     trimmedSize = size;
   }
 

@@ -1,8 +1,10 @@
 package io.lockstep.replication.writes;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Range;
 import io.lockstep.replication.buffer.BlockCount;
+import io.lockstep.replication.buffer.WriteBuffer;
 import io.lockstep.replication.eagerlock.Kind;
 import io.lockstep.replication.eagerlock.LockEffect;
 import io.lockstep.replication.eagerlock.Result;
@@ -17,36 +19,54 @@ import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.TruncateObject;
 
 /**
- * Sets attributes that include a size. First the members shorten or extend the object, then the
- * master takes size, times and all other attributes. Its result are the new attributes. Confined to
- * the replication agent.
+ * Sets attributes that include a size. The members shorten or extend the object. As a rule that is
+ * all, and the master learns size and times as after a write (I15). The result then has only size,
+ * blocks and times. Otherwise the master makes the whole change, and the result is its answer.
+ * Confined to the replication agent.
  */
 public final class Resize extends LockOp<Attributes> {
+  /** The master hears at once of freed blocks that exceed the room of a quota divided by this. */
+  private static final int ROOM_PARTS = 1024;
+
   private final MountSession session;
   private final FileWrites file;
   private final SetAttributes request;
   private final Descriptor.Begun begun;
+  private final long roomBytes;
   private final boolean objectOnly;
 
-  public Resize(FileWrites file, SetAttributes request, Descriptor.Begun begun) {
-    this(file, request, begun, false);
+  /**
+   * @param roomBytes what is left of the file's tightest quota
+   */
+  public Resize(FileWrites file, SetAttributes request, Descriptor.Begun begun, long roomBytes) {
+    this(file, request, begun, roomBytes, false);
   }
 
-  /**
-   * Resizes a piece of a large file, and has no result. The master learns the size as after a
-   * write.
-   */
+  /** Resizes a piece of a large file, and never waits for the master. */
   public static Resize ofPiece(FileWrites piece, long size, Descriptor.Begun begun) {
-    return new Resize(piece, SetAttributes.newBuilder().setSize(size).build(), begun, true);
+    SetAttributes request = SetAttributes.newBuilder().setSize(size).build();
+    return new Resize(piece, request, begun, Long.MAX_VALUE, true);
+  }
+
+  /** Whether the request is a truncation, and changes nothing else. */
+  public static boolean isPlain(SetAttributes request) {
+    SetAttributes rest =
+        request.toBuilder().clearInode().clearCaller().clearSize().clearMtimeNow().build();
+    return request.hasSize() && rest.equals(SetAttributes.getDefaultInstance());
   }
 
   private Resize(
-      FileWrites file, SetAttributes request, Descriptor.Begun begun, boolean objectOnly) {
+      FileWrites file,
+      SetAttributes request,
+      Descriptor.Begun begun,
+      long roomBytes,
+      boolean objectOnly) {
     super(Kind.WRITE, Range.ALL, file.shared().session().operationDeadlineNs());
     this.session = file.shared().session();
     this.file = file;
     this.request = request;
     this.begun = begun;
+    this.roomBytes = roomBytes;
     this.objectOnly = objectOnly;
   }
 
@@ -91,17 +111,31 @@ public final class Resize extends LockOp<Attributes> {
   }
 
   private void onResized(LockEffect.Start start) {
-    if (objectOnly) {
-      result.complete(Attributes.getDefaultInstance());
+    if (!objectOnly) {
+      file.onTrimmed(request.getSize());
+    }
+    if (objectOnly || !needsEntry()) {
+      result.complete(file.buffer().withHeldValues(Attributes.getDefaultInstance()));
       file.lease().finish(this, Result.OK);
     } else {
-      file.onTrimmed(request.getSize());
       file.finishAtMaster(
           this,
           file.lease().suspension().token(start.token()),
           withHeldValues(),
           () -> onResized(start));
     }
+  }
+
+  /** Whether a later report, or settling, could not do all that the log does now (I15). */
+  private boolean needsEntry() {
+    WriteBuffer buffer = file.buffer();
+    return !isPlain(request)
+        || file.mayHaveSetuid()
+        || buffer.isSizeLeftToMembers()
+        || buffer.timesNeedMaster()
+        || -buffer.unreportedBytes() > roomBytes / ROOM_PARTS
+        || session.fullSets().contains(file.lease().file().set())
+        || session.level() < FeatureLevel.SEVENTH;
   }
 
   /**

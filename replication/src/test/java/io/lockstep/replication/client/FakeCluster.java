@@ -3,6 +3,7 @@ package io.lockstep.replication.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Member;
 import io.lockstep.core.MemberMode;
 import io.lockstep.core.SetConfig;
@@ -72,6 +73,7 @@ public final class FakeCluster implements PeerDirectory {
               SessionReply.newBuilder().setSession(session).addSets(configMessage()).build(),
               time,
               seam);
+      client.useLevel(() -> FeatureLevel.HIGHEST);
       renew();
     }
 

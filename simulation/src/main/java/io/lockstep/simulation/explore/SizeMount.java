@@ -170,7 +170,10 @@ final class SizeMount implements SizeReports.Writer {
     }
     if (change != null) {
       if (reachesMembers() && !scene.isOnItsWay(this::awaits)) {
-        steps.accept(SizeMount::onConfirmed);
+        steps.accept(mount -> mount.onConfirmed(false));
+        if (change.isTruncation()) {
+          steps.accept(mount -> mount.onConfirmed(true));
+        }
       }
       return;
     }
@@ -315,13 +318,16 @@ final class SizeMount implements SizeReports.Writer {
     }
   }
 
-  private void onConfirmed() {
+  /**
+   * @param logs whether it is a truncation that waits for a log entry
+   */
+  private void onConfirmed(boolean logs) {
     scene.tell("%s hears that all members have %s", name, change);
     scene.promise = scene.promise.onConfirmed(change);
     receivedSize = change.sizeAfter();
     unsynced = true;
     if (change.isTruncation()) {
-      reports.onTruncated();
+      reports.onTruncated(logs);
     }
     change = null;
   }

@@ -161,9 +161,9 @@ final class SizeReports {
     outdate();
   }
 
-  void onTruncated() {
+  void onTruncated(boolean logs) {
     outdate();
-    truncationDue = !sizeLeftToMembers;
+    truncationDue = logs && !sizeLeftToMembers;
   }
 
   /** Replaces the post-op of an older cycle, whose mark no longer exists. */

@@ -40,7 +40,7 @@ class SizeRacesTest {
         it -> {
           delayReportOf(it, "old");
           it.holdNoMore();
-          it.first.start(file -> file.append("new!").fsync().truncate(6).fsync());
+          it.first.start(file -> file.append("new!").fsync().set(loggedTruncation(6)).fsync());
           it.pass(0.5);
           it.deliver();
           assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
@@ -93,7 +93,7 @@ class SizeRacesTest {
           it.setMemberClocksBack();
           delayReportOf(it, "old");
           it.hold(Request::hasSetAttributes);
-          it.first.start(file -> file.truncate(0));
+          it.first.start(file -> file.set(loggedTruncation(0)));
           it.pass(0.2);
           it.loseAllButTheOldest();
           return deliverToTheNextLockd(it);
@@ -309,6 +309,11 @@ class SizeRacesTest {
     it.pass(1);
     it.restorePower();
     assertThat(it.first.await()).isEqualTo(ErrorCode.OK);
+  }
+
+  /** The mode makes the truncation wait for the master. */
+  private static AttributeChange loggedTruncation(long size) {
+    return new AttributeChange().size(size).mode(0600);
   }
 
   private static void delayReportOf(SizeCase it, String text) {

@@ -2,6 +2,7 @@ package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.vfs.Files;
@@ -43,9 +44,15 @@ class TurnStepsTest extends SharingCase {
   }
 
   @ParameterizedTest
-  @CsvSource({"0.001, 12", "0.2, 12", "0.8, 12"})
+  @CsvSource({"0.001, 11", "0.2, 11", "0.8, 11"})
   void phpSession(double pauseSeconds, int roundTrips) {
-    assertCosts(roundTrips, 2, turns(pauseSeconds, mount -> () -> updateSession(mount)));
+    assertCosts(roundTrips, 1, turns(pauseSeconds, mount -> () -> updateSession(mount)));
+  }
+
+  @Test
+  void phpSessionWhoseTruncationNeedsAnEntry() {
+    variants.withFirstLevel(FeatureLevel.SIXTH);
+    assertCosts(12, 2, turns(0.2, mount -> () -> updateSession(mount)));
   }
 
   /** The rests keep the post-ops of earlier turns away, which would sync the length, too. */
@@ -136,7 +143,7 @@ class TurnStepsTest extends SharingCase {
     assertCaught(
         Patch.of("io.lockstep.fs.vfs.DirectoriesInUse", "(changed.getOnlyWriter() &&", "(false &&"),
         TurnStepsTest::new,
-        test -> test.phpSession(0.001, 12));
+        test -> test.phpSession(0.001, 11));
   }
 
   static Stream<Patch> slowerSessions() {
@@ -152,7 +159,7 @@ class TurnStepsTest extends SharingCase {
   @MethodSource("slowerSessions")
   @Tag("long")
   void slowerSessionIsCaught(Patch mutant) {
-    assertCaught(mutant, TurnStepsTest::new, test -> test.phpSession(0.2, 12));
+    assertCaught(mutant, TurnStepsTest::new, TurnStepsTest::phpSessionWhoseTruncationNeedsAnEntry);
   }
 
   @Test
@@ -161,7 +168,7 @@ class TurnStepsTest extends SharingCase {
     assertCaught(
         Patch.of(BUSY_LEASE, "locked = true;", ""),
         TurnStepsTest::new,
-        test -> test.phpSession(0.001, 12));
+        test -> test.phpSession(0.001, 11));
   }
 
   @Test

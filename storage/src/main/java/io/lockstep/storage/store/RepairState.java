@@ -42,6 +42,8 @@ public final class RepairState {
 
   private long rewritten;
 
+  private Token truncatedUnder = Token.NONE;
+
   private long changedEpoch;
 
   /** That epoch when the object last stopped under a dirty mark. */
@@ -107,6 +109,16 @@ public final class RepairState {
   /** The size to which the repair lets the copy grow; 0 if the start or a client has set it. */
   public long finalSize() {
     return finalSize;
+  }
+
+  /** A client has truncated the object. */
+  public void onTruncated(Token token) {
+    truncatedUnder = token;
+  }
+
+  /** Whether the writer of this mark is known to have truncated the object. */
+  public boolean wasTruncatedUnder(@Nullable DirtyMark mark) {
+    return mark != null && mark.token().equals(truncatedUnder);
   }
 
   public void setFinalSize(long size) {

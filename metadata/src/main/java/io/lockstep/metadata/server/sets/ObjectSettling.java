@@ -287,13 +287,14 @@ final class ObjectSettling {
 
   /**
    * A write that full disks have refused can only be undone on the others, not completed. A copy
-   * that is shorter than the master's size may be damaged, and gets no preference.
+   * that is shorter than the master's size may be damaged, and gets no preference, unless its
+   * writer has truncated it.
    */
   private long tightness(Member member) {
     ObjectState state = states.get(member.id());
     Attributes known =
         state.getDiskFull() ? ports.read(rows -> namespace.attributes(rows, inode)) : null;
-    return known != null && state.getSize() >= Layouts.objectSize(known)
+    return known != null && (state.getTruncated() || state.getSize() >= Layouts.objectSize(known))
         ? -state.getSize()
         : Long.MIN_VALUE;
   }

@@ -262,6 +262,7 @@ public final class Reads {
                         .setDamaged(object.isDamaged())
                         .setLost(object.marks().copy().isUntrusted())
                         .setDoubted(!new UnverifiedBlocks(object).within(Range.ALL).isEmpty())
+                        .setTruncated(object.repair().wasTruncatedUnder(object.marks().dirty()))
                         .setDiskFull(agent.space().isFull(agent.nowNs()));
                     maybeTellResidue(object, sealed.getObjectStateBuilder());
                     reply(sealed.build());
