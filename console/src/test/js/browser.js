@@ -8,7 +8,8 @@ import { stripVTControlCharacters } from "node:util";
 import axe from "axe-core";
 import { LAUNCHER, maybeShoot, start, startBrowser, startConsole } from "./harness.js";
 
-const [directory, mount, masterPid, storagePid, drains] = process.argv.slice(2);
+const [directory, mount, masterPid, storagePid, whole] = process.argv.slice(2);
+const inSoak = (...steps) => (whole === "true" ? steps : []);
 const cluster = `--dir=${directory}`;
 const server = startConsole(cluster, "--allow-changes");
 const link = await server.line();
@@ -295,14 +296,12 @@ try {
     linkWorksOnce,
     changesNeedFlagAndToken,
     killedDaemonAppearsHealsAndDisappears,
-    disksAndMachinesHavePages,
+    ...inSoak(disksAndMachinesHavePages),
     waitingLockAppearsAndItsNameStaysText,
-    busyFileAppearsAndItsNameStaysText,
-    pictureDescendsAndItsNamesStayText,
+    ...inSoak(busyFileAppearsAndItsNameStaysText, pictureDescendsAndItsNamesStayText),
     volumesChange,
     repairsPause,
-    eventsNameTheOperatorAndStayText,
-    ...(drains === "true" ? [diskDrainsToAnAddedOne] : []),
+    ...inSoak(eventsNameTheOperatorAndStayText, diskDrainsToAnAddedOne),
     figuresTurnGreyWithoutMasterOrConsole,
   ])
     await take(step);

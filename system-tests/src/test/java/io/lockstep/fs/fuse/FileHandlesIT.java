@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import jnr.ffi.Pointer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Timeout;
  * mount, or when the kernel has forgotten the file.
  */
 @Timeout(Await.TEST_SECONDS)
+@Tag("long")
 @Needs({ROOT, FUSE})
 class FileHandlesIT {
   private static Scratch scratch;

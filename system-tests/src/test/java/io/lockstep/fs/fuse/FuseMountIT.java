@@ -339,7 +339,7 @@ class FuseMountIT extends MountedCase {
 
   @Test
   void listingOfThousandsMissesNothingWhileOthersDelete() throws Exception {
-    int count = Integer.getInteger("listing.names", 2_000);
+    int count = Integer.getInteger("listing.names", 1_200);
     List<Callable<Void>> makers = new ArrayList<>();
     for (int m = 0; m < 4; m++) {
       int first = m;

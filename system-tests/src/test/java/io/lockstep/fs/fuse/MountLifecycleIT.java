@@ -112,6 +112,7 @@ class MountLifecycleIT {
   }
 
   @Test
+  @Tag("soak")
   void directoryThatHoldsFilesIsRefusedUnlessTold() throws Exception {
     Path file = Files.createFile(mountPoint.resolve("file"));
     refused("is not empty", mountPoint.toString());
@@ -182,6 +183,7 @@ class MountLifecycleIT {
 
   /** P12: whoever waits for a lease does not make others wait. */
   @Test
+  @Tag("long")
   void aHundredThatWaitLeaveRoomForOthers() throws Exception {
     int readers = 100;
     ExecutorService threads = Executors.newFixedThreadPool(readers);
@@ -242,6 +244,7 @@ class MountLifecycleIT {
   }
 
   @Test
+  @Tag("long")
   void killedProcessLeavesAMountPointThatTheNextMountClears() throws Exception {
     try (MountProcess process = MountProcess.start(mountPoint.toString())) {
       int fd = Posix.open(mountPoint + "/file", Posix.O_RDWR | Posix.O_CREAT);
@@ -258,6 +261,7 @@ class MountLifecycleIT {
   }
 
   @Test
+  @Tag("soak")
   void killedMountIsDeadThoughTheKernelKeepsItsAttributes() throws Exception {
     try (MountProcess process = MountProcess.start("loose", mountPoint.toString())) {
       Posix.stat(mountPoint.toString());
@@ -299,6 +303,7 @@ class MountLifecycleIT {
    * end that wait by themselves, so only an older one shows that the child works.
    */
   @Test
+  @Tag("long")
   @Tag(KernelTests.TAG)
   @Needs(ROOT)
   void whoReadsFromAMountThatIsKilledWhileItDropsPagesGetsAnError() throws Exception {
@@ -320,6 +325,7 @@ class MountLifecycleIT {
   }
 
   @Test
+  @Tag("long")
   @Needs({ROOT, UNKILLABLE_DROP})
   void withoutTheWatchingChildHeWaits() throws Exception {
     assertThat(

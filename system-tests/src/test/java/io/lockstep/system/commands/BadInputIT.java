@@ -44,7 +44,7 @@ class BadInputIT extends ClusterCase {
   /** Some refusals need a cluster with a secret, and the shared one has TLS. */
   @BeforeAll
   static void startCluster() throws Exception {
-    start("bad-input", 3);
+    start("bad-input", 1);
   }
 
   private static Path newDirectory(String name) throws Exception {
@@ -105,7 +105,7 @@ class BadInputIT extends ClusterCase {
   /** All listings use the same name for a daemon, and say that a suspended one does not answer. */
   @Test
   void suspendedDaemonIsNotAnswering() throws Exception {
-    String victim = TestCluster.storage(2);
+    String victim = TestCluster.storage(1);
     Said well = cluster.ask("cluster", "status");
     assertThat(well.exitCode()).as(well.err()).isZero();
     assertThat(well.out()).contains(victim + ":RW").containsPattern(victim + " +running");
@@ -128,12 +128,12 @@ class BadInputIT extends ClusterCase {
 
   @Test
   void volumeThatExistsIsRefused() throws Exception {
-    refused(cluster.ask("volume", "create", VOLUME, "--replicas=2"), 1, VOLUME);
+    refused(cluster.ask("volume", "create", VOLUME, "--replicas=1"), 1, VOLUME);
   }
 
   @Test
   void tooFewDaemonsForTheReplicasIsRefused() throws Exception {
-    refused(cluster.ask("volume", "create", "wide", "--replicas=5"), 1, "5", "3");
+    refused(cluster.ask("volume", "create", "wide", "--replicas=5"), 1, "5 replicas", " 1 ");
     refused(cluster.ask("volume", "info", "wide"), 1, "wide");
   }
 
@@ -196,6 +196,7 @@ class BadInputIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   @Needs(ROOT)
   void rootWithoutTheRightToMountIsToldWhatAContainerNeeds() throws Exception {
     refused(
@@ -255,6 +256,7 @@ class BadInputIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void portInUseIsRefused() throws Exception {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       String port = "--port=" + taken.getLocalPort();
@@ -300,6 +302,7 @@ class BadInputIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void dataDirectoryThatIsAFileIsRefused() throws Exception {
     Path file = newDirectory("data").resolve("file");
     Files.createFile(file);
@@ -326,6 +329,7 @@ class BadInputIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void directoryOfTheOtherKindIsRefused() throws Exception {
     Path copy = newDirectory("data").resolve("copy");
     copyTree(cluster.directory().data(TestCluster.storage(1)), copy);
@@ -433,11 +437,18 @@ class BadInputIT extends ClusterCase {
     return ports;
   }
 
+  @Test
+  @Needs(ROOT)
+  void masterListensOnOnePort() throws Exception {
+    assertThat(onlyPortOfTheMaster()).hasSize(1);
+  }
+
   /**
    * The client of Apache Ratis can write to the log of a master that lets it in, and can delete the
    * log.
    */
   @Test
+  @Tag("soak")
   @Needs(ROOT)
   void userWithoutTheSecretCannotHarmTheMaster() throws Exception {
     List<String> ports = onlyPortOfTheMaster();

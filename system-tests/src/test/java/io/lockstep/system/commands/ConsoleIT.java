@@ -45,7 +45,7 @@ install_page_tools && HOME=$1 exec node "$top/console/src/test/js/browser.js" "$
                 mount.toString(),
                 pid("master"),
                 pid("storage-2"),
-                System.getProperty("console.drains", "false")));
+                System.getProperty("console.whole", "false")));
     System.out.print(said.out());
     String lastStep = said.out().lines().reduce("", (_, next) -> next);
     assertThat(said.exitCode()).as("%s%n%s", lastStep, said.err()).isZero();

@@ -355,6 +355,7 @@ class CsiIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void nodeMountsWithItsOwnTokenAndKeepsTheUmask() throws Exception {
     String handle = create(claim("keys", SIZE));
     Path token = cluster.top().resolve("token");
@@ -418,6 +419,7 @@ class CsiIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void forgottenClonesAreDeletedAndNoOthers() throws Exception {
     String origin = create(claim("origin", SIZE));
     String source = "volume_content_source {volume {" + id(origin) + "}}";
@@ -518,6 +520,7 @@ class CsiIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void claimAndCloneGetTheDiskClassOfTheirStorageClass() throws Exception {
     String ssd = " parameters {key: 'diskClass' value: 'ssd'}";
     driver.refuses(

@@ -83,6 +83,7 @@ class FsxIT extends ClusterCase {
 
   /** See {@code beside-readers.c}. */
   @Test
+  @Tag("long")
   void threadsThatOpenAndReadSpoilNoChange() throws Exception {
     Path directory = Files.createDirectory(here.resolve("beside-readers"));
     TestCluster.shell(
@@ -113,6 +114,7 @@ class FsxIT extends ClusterCase {
 
   /** See {@code move-bytes.c}. A failure shows its last steps. */
   @Test
+  @Tag("long")
   @Needs(IO_URING)
   void everyWayToMoveBytesWorksAsOnALocalFile() throws Exception {
     Path program = compile("move-bytes");

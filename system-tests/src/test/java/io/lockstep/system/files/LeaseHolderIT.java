@@ -176,6 +176,7 @@ class LeaseHolderIT extends ClusterCase {
    * that a kernel knew were not found while another thread of its mount made the file longer.
    */
   @Test
+  @Tag("long")
   void twoMountsThatReadAndWriteSeeEachOthersBytes() throws Exception {
     Path directory = Files.createDirectory(Path.of(on(here)));
     String both = directory + "," + on(there);
@@ -368,6 +369,7 @@ class LeaseHolderIT extends ClusterCase {
   // ---- stopped
 
   @Test
+  @Tag("long")
   void stoppedHolderDelaysOthersByItsLeaseAndWritesNothingLate() throws Exception {
     int first = Posix.open(on(here), Posix.O_RDWR | Posix.O_CREAT);
     int second = Posix.open(on(here), Posix.O_RDWR);

@@ -64,6 +64,7 @@ class LinuxFeaturesIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   @Needs({ROOT, USER_NAMESPACES})
   void callsInContainersLeaveTheSameBitsAsOnALocalDisk() throws Exception {
     run("python3 privileges.py table \"$PWD\"/{.,a}/some 25");
@@ -83,6 +84,7 @@ class LinuxFeaturesIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   @Needs(ROOT)
   void immutableAndAppendOnlyFilesBehaveAsOnALocalDisk() throws Exception {
     run("python3 flags.py table \"$PWD\"/{.,a,b}/flags");
@@ -208,6 +210,7 @@ class LinuxFeaturesIT extends ClusterCase {
   }
 
   @Test
+  @Tag("long")
   @Needs(ROOT)
   void withdrawnRightEndsAlsoInSnapshots() throws Exception {
     Path loose = cluster.mount("mount-guarded", VOLUME, "cache=loose", "allow_other");

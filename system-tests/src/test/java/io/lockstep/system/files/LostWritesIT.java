@@ -18,7 +18,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,7 +37,9 @@ class LostWritesIT extends ClusterCase {
 
   @BeforeAll
   static void start() throws Exception {
-    use(TestCluster.startOn("lost", 1, Set.of(1)), 1);
+    cluster = TestCluster.empty("lost");
+    cluster.startMaster();
+    cluster.makeSmallDisk(1);
     // A mount buffers nothing for a disk that says that it is nearly full, so this one lies.
     cluster.plant(
         TestCluster.storage(1),
@@ -46,9 +47,10 @@ class LostWritesIT extends ClusterCase {
             "io.lockstep.storage.store.DiskSpace",
             "Math.max(0, free(0, nowNs) - reserveBytes)",
             "free(0, nowNs) + (1L << 40)"));
-    cluster.stop(TestCluster.storage(1));
     cluster.startStorage(1);
+    cluster.ready(TestCluster.MASTER);
     cluster.ready(TestCluster.storage(1));
+    cluster.createVolume(VOLUME, 1);
     mount = new HandoverMount(cluster, TestCluster.MOUNT, "handover");
   }
 
@@ -83,6 +85,7 @@ class LostWritesIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void sqliteCommitsAgainAfterItHasReusedALostJournal() throws Exception {
     run("journal", mount.point().resolve("reused"));
   }
@@ -211,6 +214,7 @@ class LostWritesIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void emptiedFileWorksAgain() throws Exception {
     run("emptied", mount.point().resolve("emptied"));
   }

@@ -50,6 +50,7 @@ class SyncCallsIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void syncfsWaitsThroughAHandover() throws Exception {
     HandoverMount mount = new HandoverMount(cluster, "mount-syncfs-kept", "handover,writeback=off");
     play("mount-syncfs-kept", mount.point(), "handover");

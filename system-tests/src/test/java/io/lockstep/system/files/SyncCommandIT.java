@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Test;
  * in Rust. Without an option, the latter's {@code sync} ignores its operand, and succeeds.
  */
 @SharedCluster
+@Tag("long")
 @Needs({ROOT, FUSE, RUST_COREUTILS})
 class SyncCommandIT extends ClusterCase {
   private static final String ROLE = "mount-synced";

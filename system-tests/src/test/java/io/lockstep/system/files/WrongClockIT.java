@@ -10,12 +10,14 @@ import io.lockstep.system.rig.SharedCluster;
 import io.lockstep.system.rig.TestCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A real mount whose process has a wrong clock, by libfaketime, still gives right times (P27). */
 @Timeout(Await.TEST_SECONDS)
 @SharedCluster
+@Tag("long")
 @Needs(FUSE)
 class WrongClockIT extends ClusterCase {
   private static final String ROLE = "mount-wrong-clock";

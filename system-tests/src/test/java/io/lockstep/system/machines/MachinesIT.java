@@ -59,7 +59,9 @@ class MachinesIT {
   }
 
   private static void mount(int machine, int cores) throws Exception {
-    String options = "LOCKSTEP_JVM_OPTS=-XX:ActiveProcessorCount=" + cores;
+    String options =
+        "LOCKSTEP_JVM_OPTS=%s -XX:ActiveProcessorCount=%d"
+            .formatted(System.getenv().getOrDefault("LOCKSTEP_JVM_OPTS", ""), cores);
     String launcher = TestCluster.launcher().toString();
     Said said =
         machines.run(

@@ -25,8 +25,6 @@ class ScriptedSetupIT {
       Operator oak = machines.operator(1);
       changesOnce(oak, INIT);
       differs(oak, INIT + " --zone east --port 15000", "--zone is none, not east", "not 15000");
-      oak.types("lockstep cluster stop");
-      changesOnce(oak, INIT);
 
       String create = "lockstep volume create photos --if-missing --mode 1777 --replicas ";
       changesOnce(oak, create + "1");
@@ -47,6 +45,8 @@ class ScriptedSetupIT {
       String tokens = machines.home(1, "tokens") + "/";
 
       oak.types(INIT);
+      oak.types("lockstep cluster stop");
+      changesOnce(oak, INIT);
       String join = "lockstep join --if-missing --machine elm --masters 1";
       assertThat(elm.tries(join).exitCode()).isEqualTo(2);
       oak.types("lockstep cluster token --output json >" + tokens + "elm");

@@ -39,6 +39,7 @@ class DyingThreadIT {
   }
 
   @Test
+  @Tag("soak")
   void storageDaemonEndsWithAPeriodicTaskOfItsDatabase() throws Exception {
     try (TestCluster cluster = TestCluster.start("dying-daemon", 0)) {
       String role = TestCluster.storage(1);

@@ -12,6 +12,7 @@ import io.lockstep.system.rig.TestCluster.Said;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -20,7 +21,20 @@ import org.junit.jupiter.api.Test;
 @Needs({ROOT, FUSE})
 class MirrorIT {
   @Test
+  void drillOfTheManualSurvivesDisaster() throws Exception {
+    assertThat(typeUntil(line -> line.endsWith("# the way back")))
+        .contains("Read-only file system", "echo new >");
+  }
+
+  @Test
+  @Tag("soak")
   void drillOfTheManualSurvivesDisasterAndHandsBack() throws Exception {
+    assertThat(typeUntil(_ -> false))
+        .contains("Read-only file system", "\nnew\nlate\n", "has all changes of its source");
+  }
+
+  /** Returns the lines that were typed, and what they have printed. */
+  private static String typeUntil(Predicate<String> end) throws Exception {
     Path top = TestCluster.launcher().getParent();
     List<String> drill =
         Files.readAllLines(top.resolve("docs/mirror.md")).stream()
@@ -29,6 +43,7 @@ class MirrorIT {
             .takeWhile(line -> !line.startsWith("#"))
             .filter(line -> line.startsWith("    "))
             .map(String::strip)
+            .takeWhile(end.negate())
             .toList();
     StringBuilder script = new StringBuilder("set -o pipefail; cd " + Shell.quote(top) + "\n");
     for (String line : drill) {
@@ -41,6 +56,8 @@ class MirrorIT {
             ! touch ~/drill/at-b/latest/new ~/drill/at-b/new 2>&1 || exit
             ! b snapshot create photos mine 2>&1 || exit
             """);
+      } else if (line.contains("echo new >")) {
+        script.append("diff -r /usr/share/common-licenses ~/drill/at-b/common-licenses || exit\n");
       } else if (line.contains("cat ~/drill/at-a/note")) {
         script.append(
             """
@@ -55,8 +72,7 @@ class MirrorIT {
 
       System.out.print(said.out() + said.err());
       assertThat(said.exitCode()).as(said.out() + said.err()).isZero();
-      assertThat(said.out())
-          .contains("Read-only file system", "\nnew\nlate\n", "has all changes of its source");
+      return said.out();
     }
   }
 }

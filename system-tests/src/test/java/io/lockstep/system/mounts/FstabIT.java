@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
  * mount namespace, so nothing of this machine changes.
  */
 @SharedCluster
+@Tag("long")
 @Needs({ROOT, FUSE})
 class FstabIT extends ClusterCase {
   private static final String SCRIPT =
@@ -118,7 +119,6 @@ class FstabIT extends ClusterCase {
   }
 
   @Test
-  @Tag("long")
   void lastUmountReportsALossWhicheverHomeAndPathTheMountHad() throws Exception {
     // Other tests must not wait for a lease of the killed mount on their directory.
     Files.createDirectory(own(mounted(TestCluster.MOUNT)).resolve("killed"));

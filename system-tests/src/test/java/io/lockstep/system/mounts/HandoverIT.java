@@ -255,6 +255,7 @@ class HandoverIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   @Order(5)
   void forcedUnmountEndsTheKeeperToo() throws Exception {
     mount = new HandoverMount(cluster, HERE, "handover");

@@ -198,6 +198,7 @@ class NamesBehindIT extends ClusterCase {
 
   /** Each mount copies sources, and builds those of the other, in one directory and in two. */
   @Test
+  @Tag("soak")
   void rsyncMakeLsAndFindAreRightOnTwoMountsAtOnce() throws Exception {
     Path one = own(mounted(TestCluster.MOUNT));
     Files.createDirectories(one.resolve("build/same"));

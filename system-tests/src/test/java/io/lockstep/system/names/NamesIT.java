@@ -244,7 +244,7 @@ class NamesIT extends ClusterCase {
 
   /** The stop outlasts the time for which the master keeps a file without a name. */
   @Test
-  @Tag("long")
+  @Tag("soak")
   void callThatIsHeldUpAfterItsLookupFindsTheNewFile() throws Exception {
     Path file = Files.writeString(here.resolve(top).resolve("file"), "text");
     AtomicBoolean over = new AtomicBoolean();

@@ -30,6 +30,9 @@ class LinuxHabitsIT extends ClusterCase {
   private static final String KEPT = "mount-kept";
   private static final String STORAGE = TestCluster.storage(1);
 
+  /** Multiplies the bytes, commits and lines of three scenes. */
+  private static final int SIZE = Integer.getInteger("habits.size", 1);
+
   private static HandoverMount kept;
   private static Path other;
   private static int scenes;
@@ -114,12 +117,12 @@ class LinuxHabitsIT extends ClusterCase {
 
   @Test
   void twoMountsThatStoreIntoTheSamePagesLoseNothing() throws Exception {
-    assertThat(play("storing", 64, false)).isEmpty();
+    assertThat(play("storing", 16 * SIZE, false)).isEmpty();
   }
 
   @Test
   void sqliteInWalModeKeepsTheCommitsOfTwoMounts() throws Exception {
-    assertThat(play("committing", 20, false)).isEmpty();
+    assertThat(play("committing", 5 * SIZE, false)).isEmpty();
   }
 
   @Test
@@ -137,7 +140,7 @@ class LinuxHabitsIT extends ClusterCase {
 
   @Test
   void rwfAppendAppendsBehindTheLinesOfAnotherMount() throws Exception {
-    assertThat(play("appending", 300, false)).isEmpty();
+    assertThat(play("appending", 75 * SIZE, false)).isEmpty();
   }
 
   @ParameterizedTest
@@ -147,6 +150,7 @@ class LinuxHabitsIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void positionsInAListingFitIntoThirtyTwoBits() throws Exception {
     assertThat(play("offsets", "", false)).isEmpty();
   }

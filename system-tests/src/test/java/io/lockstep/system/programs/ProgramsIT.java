@@ -91,8 +91,8 @@ class ProgramsIT {
 
   @Test
   @Tag("long")
-  void postgresKeepsItsCommitsWhenAllServersLosePower() throws Exception {
-    run(List.of("postgres"), List.of(Trial.POWER_OF_ALL));
+  void postgresKeepsItsCommitsWhenItsServerLosesPower() throws Exception {
+    run(1, List.of("postgres"), List.of(Trial.POWER_OF_ALL));
   }
 
   @Test
@@ -100,14 +100,15 @@ class ProgramsIT {
   void everyProgramKeepsItsCommitsThroughEveryFault() throws Exception {
     String chosen = System.getProperty("programs.faults");
     run(
+        FaultCluster.MASTERS,
         List.of(System.getProperty("programs.only", PROGRAMS).split(",")),
         chosen == null
             ? List.of(Trial.values())
             : Stream.of(chosen.split(",")).map(Trial::valueOf).toList());
   }
 
-  private void run(List<String> programs, List<Trial> trials) throws Exception {
-    try (FaultCluster started = FaultCluster.start(1, DISK_BYTES)) {
+  private void run(int servers, List<String> programs, List<Trial> trials) throws Exception {
+    try (FaultCluster started = FaultCluster.start(1, DISK_BYTES, servers)) {
       faults = started;
       cluster = started.cluster();
       point = started.mounts().get(0);

@@ -183,7 +183,8 @@ class StoredClustersIT extends ClusterCase {
   void clusterWithAMirrorQuotasAndWaysBack() throws Exception {
     unpack("f86f8d20");
     Path demo = opensWhole();
-    mirrorGoesOn();
+    mirrorHasItsCopies();
+    cluster.stop("mount-5");
     quotasGoOn();
     deletedVolumeComesBack();
     JsonNode snapshots = succeeds("snapshot", "list", "branch", "--output=json").json();
@@ -193,12 +194,21 @@ class StoredClustersIT extends ClusterCase {
     hasAllOfTheFifthLevel(demo);
   }
 
-  /** The mirror's cluster is upgraded first. Its source follows between two rounds. */
-  private void mirrorGoesOn() throws Exception {
+  private Path mirrorHasItsCopies() throws Exception {
     Path mirror = cluster.mount("mount-5", "photos");
     List<String> copies = names(succeeds("snapshot", "list", "photos", "--output=json").json(), "");
     shows(mirror.resolve(copies.get(copies.size() - 2)), "photos-first");
     shows(mirror.resolve("latest/"), "photos-copied");
+    return mirror;
+  }
+
+  /** The mirror's cluster is upgraded first. Its source follows between two rounds. */
+  @Test
+  @Tag("soak")
+  void mirrorGoesOnWithItsStoredSource() throws Exception {
+    unpack("f86f8d20");
+    opensWhole();
+    Path mirror = mirrorHasItsCopies();
     try (StoredSource source = new StoredSource(cluster.top(), clock)) {
       source.start();
       answers("source.json", source::ask);
@@ -211,7 +221,6 @@ class StoredClustersIT extends ClusterCase {
       copiesOnlyChanges();
       succeeds("mirror", "check", "photos");
     }
-    cluster.stop("mount-5");
   }
 
   private static void copiesOnlyChanges() {

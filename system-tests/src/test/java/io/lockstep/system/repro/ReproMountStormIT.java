@@ -23,7 +23,7 @@ import tools.jackson.databind.JsonNode;
  * The reproduction of OpenZFS's issue 17138, as a user runs it. The gate has the same mutant on
  * real mounts in MountEndsIT.
  */
-@Tag("long")
+@Tag("soak")
 @Needs(FUSE)
 class ReproMountStormIT {
   private static JsonNode repro(String variant, int exitCode, String... size) throws Exception {
@@ -44,19 +44,16 @@ class ReproMountStormIT {
   }
 
   @Test
-  @Tag("soak")
   void everyMountOfOursComesBack() throws Exception {
     assertThat(repro("lockstep", 0).path("races").asLong()).isPositive();
   }
 
   @Test
-  @Tag("soak")
   void mountOfZfsWaitsForTheOneBeforeIt() throws Exception {
     assertThat(repro("zfs-before", 1).path("violation").asString()).contains("has no user left");
   }
 
   @Test
-  @Tag("soak")
   void signalLeavesNothing(@TempDir Path runs) throws Exception {
     ProcessBuilder builder =
         new ProcessBuilder(

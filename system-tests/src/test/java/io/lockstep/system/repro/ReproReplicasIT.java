@@ -15,10 +15,11 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
 /**
- * The reproductions of Longhorn's issues 9953 and 9942, as a user runs them. Longhorn's variants
- * run in {@code verify --soak}; VerifyInterleavingsTest and RegistryMutantTest have the same
- * mutants.
+ * The reproductions of Longhorn's issues 9953 and 9942, as a user runs them. The crash loop and
+ * Longhorn's variants run in {@code verify --soak}; VerifyInterleavingsTest and RegistryMutantTest
+ * have the same mutants.
  */
+@Tag("long")
 @Needs(FUSE)
 class ReproReplicasIT {
   private static final int ROUNDS = Integer.getInteger("crash.rounds", 1);
@@ -42,7 +43,7 @@ class ReproReplicasIT {
   }
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void volumesComeBackAfterEveryCrash() throws Exception {
     // With fewer rounds than moments of a crash, the command says INCONCLUSIVE.
     JsonNode report = repro(ROUNDS < 5 ? 1 : 0, "crash-loop", "--rounds=" + ROUNDS);

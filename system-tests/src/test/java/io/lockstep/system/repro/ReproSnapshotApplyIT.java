@@ -13,10 +13,10 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
 /**
- * The reproduction of CubeFS's issue 3152, as a user runs it: three masters for each variant. Those
- * of CubeFS run in {@code verify --soak}; CheckpointInstallTest has the same mutants.
+ * The reproduction of CubeFS's issue 3152, as a user runs it: three masters for each variant. In
+ * the gate, CheckpointInstallTest has the same mutants.
  */
-@Tag("long")
+@Tag("soak")
 @Needs(FUSE)
 class ReproSnapshotApplyIT {
   private static JsonNode repro(String variant, int exitCode) throws Exception {
@@ -38,7 +38,6 @@ class ReproSnapshotApplyIT {
   }
 
   @Test
-  @Tag("soak")
   void cubefsBeforeItsFixDies() throws Exception {
     JsonNode report = repro("cubefs-before", 1);
     assertThat(report.path("crashes").asInt()).isPositive();
@@ -46,7 +45,6 @@ class ReproSnapshotApplyIT {
   }
 
   @Test
-  @Tag("soak")
   void cubefsAfterItsFixAnswersHalfOfAState() throws Exception {
     assertThat(repro("cubefs-after", 1).path("partialReads").asLong()).isPositive();
   }

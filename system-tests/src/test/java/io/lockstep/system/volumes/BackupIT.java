@@ -66,6 +66,12 @@ class BackupIT extends ClusterCase {
   @Test
   void treeOutlivesItsClusterInADirectory() throws Exception {
     outlive("repository");
+  }
+
+  @Test
+  @Tag("soak")
+  void restoreWithoutAclsGrantsNoMoreRights() throws Exception {
+    outlive("repository");
     // ramfs has no ACLs. The masks of the first three grant more than their groups have.
     on(
         cluster,

@@ -109,6 +109,7 @@ class QuotaIT extends ClusterCase {
 
   /** The image has more holes than a member counts in a post-op. */
   @Test
+  @Tag("soak")
   void overwritingASparseImageAddsNothing() throws Exception {
     String overwrite =
         """

@@ -323,6 +323,7 @@ class SnapshotIT extends ClusterCase {
   /** Two branches of one volume, each read back through a mount after a revert to it. */
   @Order(Integer.MAX_VALUE) // The other tests need the first daemons.
   @Test
+  @Tag("long")
   void revertGoesBackAndForwardAgain() throws Exception {
     String volume = "branches";
     cluster.createVolume(volume, 3);

@@ -53,6 +53,7 @@ class TakenSpaceIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void idleCloneFreesWhatItHasOverwrittenWhenItsOriginGoes() throws Exception {
     cluster.createVolume("origin", 3);
     try {

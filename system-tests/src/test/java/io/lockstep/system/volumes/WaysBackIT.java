@@ -109,6 +109,7 @@ class WaysBackIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void scriptDoesNotRevertWithoutAWayBack() throws Exception {
     succeeds("volume", "create", "closed", "--replicas=" + DISKS, "--min-replicas=" + DISKS);
     succeeds("snapshot", "create", "closed", "monday");

@@ -37,6 +37,13 @@ class YardstickIT {
   private static final long DISK_BYTES = 2L << 30;
 
   private static final List<Habit> ALL = List.of(Habit.values());
+
+  /** Outside the soak, two scenes leave out the programs that make the most calls. */
+  private static final List<Habit> LIGHT =
+      RANDOM_SCENES > 0
+          ? ALL
+          : ALL.stream().filter(habit -> habit != Habit.GIT && habit != Habit.DPKG).toList();
+
   private static final String NO_SYNC = "";
   private static final String SYNCFS = "sync -f .";
 
@@ -46,6 +53,7 @@ class YardstickIT {
   private static final String SYNC = System.getProperty("yardstick.sync", SYNCFS);
 
   @Test
+  @Tag("soak")
   void ext4PassesEveryScene() throws Exception {
     try (TestCluster owner = TestCluster.empty("ext4")) {
       playAll(Subject.Ext4.make(owner), owner);
@@ -82,10 +90,10 @@ class YardstickIT {
     List<Scene> scenes =
         new ArrayList<>(
             List.of(
-                new Scene(Fault.OUTAGE, NO_SYNC, ALL, SEED),
+                new Scene(Fault.OUTAGE, NO_SYNC, LIGHT, SEED),
                 new Scene(Fault.FULL, NO_SYNC, ALL, SEED),
                 new Scene(Fault.POWER, NO_SYNC, ALL, SEED),
-                new Scene(Fault.POWER, SYNCFS, ALL, SEED + 1)));
+                new Scene(Fault.POWER, SYNCFS, LIGHT, SEED + 1)));
     if (RANDOM_SCENES > 0) {
       scenes.add(new Scene(Fault.FULL, SYNCFS, ALL, SEED + 1));
     }
