@@ -44,7 +44,7 @@ class BadInputIT extends ClusterCase {
   /** Some refusals need a cluster with a secret, and the shared one has TLS. */
   @BeforeAll
   static void startCluster() throws Exception {
-    start("bad-input", 1);
+    start("bad-input", 3);
   }
 
   private static Path newDirectory(String name) throws Exception {
@@ -105,7 +105,7 @@ class BadInputIT extends ClusterCase {
   /** All listings use the same name for a daemon, and say that a suspended one does not answer. */
   @Test
   void suspendedDaemonIsNotAnswering() throws Exception {
-    String victim = TestCluster.storage(1);
+    String victim = TestCluster.storage(2);
     Said well = cluster.ask("cluster", "status");
     assertThat(well.exitCode()).as(well.err()).isZero();
     assertThat(well.out()).contains(victim + ":RW").containsPattern(victim + " +running");
@@ -128,12 +128,12 @@ class BadInputIT extends ClusterCase {
 
   @Test
   void volumeThatExistsIsRefused() throws Exception {
-    refused(cluster.ask("volume", "create", VOLUME, "--replicas=1"), 1, VOLUME);
+    refused(cluster.ask("volume", "create", VOLUME, "--replicas=2"), 1, VOLUME);
   }
 
   @Test
   void tooFewDaemonsForTheReplicasIsRefused() throws Exception {
-    refused(cluster.ask("volume", "create", "wide", "--replicas=5"), 1, "5 replicas", " 1 ");
+    refused(cluster.ask("volume", "create", "wide", "--replicas=5"), 1, "5", "3");
     refused(cluster.ask("volume", "info", "wide"), 1, "wide");
   }
 
