@@ -5,7 +5,6 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.KvReader;
-import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.GetXattr;
 import io.lockstep.wire.message.GetXattrReply;
 import io.lockstep.wire.message.ListXattr;
@@ -13,9 +12,7 @@ import io.lockstep.wire.message.ListXattrReply;
 import io.lockstep.wire.message.RemoveXattr;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.SetXattr;
-import io.lockstep.wire.posix.EntryNames;
-import io.lockstep.wire.posix.Inodes;
-import io.lockstep.wire.posix.Rights;
+import io.lockstep.wire.posix.XattrRules;
 
 /**
  * Reads and changes extended attributes: {@code user.} on files and directories, {@code trusted.}
@@ -26,15 +23,11 @@ final class Xattrs {
   /** Limits names and values of one inode together: more than ext4, and still a small batch. */
   static final int XATTR_BYTES_MAX = 1 << 20;
 
-  private static final ByteString USER = ByteString.copyFromUtf8("user.");
-  private static final ByteString TRUSTED = ByteString.copyFromUtf8("trusted.");
-  private static final ByteString SECURITY = ByteString.copyFromUtf8("security.");
-
   private Xattrs() {}
 
   static Reply get(KvReader state, GetXattr asked) {
     Inode inode = new Rows(state).inode(asked.getInode());
-    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : checkName(asked.getName());
+    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : XattrRules.checkName(asked.getName());
     if (!code.isOk()) {
       return CommonReplies.refused(code);
     }
@@ -76,7 +69,7 @@ final class Xattrs {
     if (setting.moreBytes >= 0 && change.level() >= FeatureLevel.SIXTH) {
       inode.chargeXattrs();
     }
-    if (name.startsWith(SECURITY) && change.level() >= FeatureLevel.THIRD) {
+    if (XattrRules.isSecurity(name) && change.level() >= FeatureLevel.THIRD) {
       inode.change().setSecurityXattrs(true);
     }
     inode.changedAt(change.now());
@@ -97,12 +90,12 @@ final class Xattrs {
 
   private static Setting judge(KvReader state, Inode inode, SetXattr asked) {
     ByteString name = asked.getName();
-    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : checkName(name);
+    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : XattrRules.checkName(name);
     if (code.isOk() && asked.getValue().size() > Limits.XATTR_VALUE_BYTES_MAX) {
       code = ErrorCode.ARGUMENTS_TOO_LONG;
     }
     if (code.isOk()) {
-      code = checkMayChange(inode, name, asked.getCaller());
+      code = XattrRules.checkMayChange(inode.attributes(), name, asked.getCaller());
     }
     if (!code.isOk()) {
       return new Setting(code, 0, 0);
@@ -124,9 +117,9 @@ final class Xattrs {
   static Reply remove(Change change, RemoveXattr asked) {
     ByteString name = asked.getName();
     Inode inode = change.inode(asked.getInode());
-    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : checkName(name);
+    ErrorCode code = inode == null ? ErrorCode.NOT_FOUND : XattrRules.checkName(name);
     if (code.isOk()) {
-      code = checkMayChange(inode, name, asked.getCaller());
+      code = XattrRules.checkMayChange(inode.attributes(), name, asked.getCaller());
     }
     if (!code.isOk()) {
       return CommonReplies.refused(code);
@@ -140,33 +133,5 @@ final class Xattrs {
     inode.addXattrBytes(-name.size() - 1, -name.size() - 1 - old.length);
     inode.changedAt(change.now());
     return CommonReplies.attributes(change.rows(), inode);
-  }
-
-  private static ErrorCode checkName(ByteString name) {
-    if (name.isEmpty() || name.size() > Limits.XATTR_NAME_BYTES_MAX) {
-      return ErrorCode.OUT_OF_RANGE;
-    }
-    if (EntryNames.contains(name, '\0')) {
-      return ErrorCode.BAD_REQUEST;
-    }
-    for (ByteString prefix : new ByteString[] {USER, TRUSTED, SECURITY}) {
-      if (name.startsWith(prefix)) {
-        return name.size() > prefix.size() ? ErrorCode.OK : ErrorCode.INVALID_ARGUMENT;
-      }
-    }
-    return ErrorCode.NOT_SUPPORTED;
-  }
-
-  private static ErrorCode checkMayChange(Inode inode, ByteString name, Caller caller) {
-    if (!inode.flags().allowChange()) {
-      return ErrorCode.PROTECTED;
-    }
-    if (!name.startsWith(USER)) {
-      return Rights.isRoot(caller) ? ErrorCode.OK : ErrorCode.NOT_PERMITTED;
-    }
-    boolean sticky = inode.isDirectory() && (inode.mode() & Inodes.STICKY) != 0;
-    boolean carriesUser = inode.isRegular() || inode.isDirectory();
-    boolean allowed = carriesUser && (!sticky || Rights.isOwner(caller, inode.attributes()));
-    return allowed ? ErrorCode.OK : ErrorCode.NOT_PERMITTED;
   }
 }
