@@ -52,6 +52,19 @@ class CacheWatchTest {
             "io.lockstep.fs.vfs.WriteBehind",
             "made, 0, asked.getSymlinkTarget()",
             "made, 0, asked.getName()")),
+    XATTRS_BEHIND(
+        "xattr from (get|list)xattr",
+        Patch.of(
+                "io.lockstep.metadata.server.names.Queries",
+                "namespace.covering(state, request.getGetXattr().getInode())",
+                "Set.of()")
+            .and("namespace.covering(state, request.getListXattr().getInode())", "Set.of()")),
+    TIMES_BEHIND(
+        "[am]time from",
+        Patch.of(
+            "io.lockstep.fs.vfs.AttributesBehind",
+            ".setSizeToken(file.getSizeToken())",
+            ".clearMtime()")),
     NAMES(
         "name from the cache",
         Patch.of("io.lockstep.fs.names.MutationResults", "known.listing = null;", "")),

@@ -5,6 +5,7 @@ import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.Request;
+import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -76,8 +77,8 @@ final class Batch {
       }
     } else if (change.hasRemoveEntry()) {
       names.add(new Name(change.getRemoveEntry().getParent(), change.getRemoveEntry().getName()));
-    } else if (change.hasSetAttributes()) {
-      inodes.add(change.getSetAttributes().getInode());
+    } else if (Inodes.changedBy(change) != 0) {
+      inodes.add(Inodes.changedBy(change));
     }
   }
 
@@ -101,8 +102,8 @@ final class Batch {
         affected.add(change.getCreateInode().getParent());
         losses.add(change.getCreateInode().getParent());
       } else {
-        affected.add(change.getSetAttributes().getInode());
-        losses.add(change.getSetAttributes().getInode());
+        affected.add(Inodes.changedBy(change));
+        losses.add(Inodes.changedBy(change));
       }
     }
     LOG.warn(
@@ -110,7 +111,7 @@ final class Batch {
             + "mount has used their names while this one was away; check the inodes {}",
         skipped.stream().filter(ApplyChanges.Change::hasRemoveEntry).count(),
         skipped.stream().filter(ApplyChanges.Change::hasCreateInode).count(),
-        skipped.stream().filter(ApplyChanges.Change::hasSetAttributes).count(),
+        skipped.stream().filter(change -> Inodes.changedBy(change) != 0).count(),
         affected);
   }
 
@@ -125,10 +126,7 @@ final class Batch {
   /** The directories that it changes, and the inodes whose attributes it sets. */
   Stream<Long> concerned() {
     return Stream.concat(
-        directories.stream(),
-        changes.stream()
-            .filter(ApplyChanges.Change::hasSetAttributes)
-            .map(change -> change.getSetAttributes().getInode()));
+        directories.stream(), changes.stream().map(Inodes::changedBy).filter(inode -> inode != 0));
   }
 
   Request request() {

@@ -202,6 +202,12 @@ public final class ChangeQueue {
     }
   }
 
+  public boolean holds(long directory) {
+    synchronized (lock) {
+      return delegations.holds(directory);
+    }
+  }
+
   /** The parent of the directory that programs have just removed; 0 = none. */
   public long shrinking() {
     synchronized (lock) {

@@ -102,6 +102,11 @@ public interface Contents {
       }
 
       @Override
+      public boolean leavesTimesTo(Attributes answer) {
+        return client.leavesTimesTo(answer);
+      }
+
+      @Override
       public boolean mayHaveSetuid(long inode) {
         return client.mayHaveSetuid(inode);
       }
@@ -301,6 +306,11 @@ public interface Contents {
   /** Whether further writes to the file are likely. */
   default boolean isOpenToWrite(long inode) {
     return true;
+  }
+
+  /** Whether this mount has changed nothing under its lease on this file, if it has one. */
+  default boolean leavesTimesTo(Attributes answer) {
+    return false;
   }
 
   /** Whether this mount has the exclusive lease of the file, or needs none. */

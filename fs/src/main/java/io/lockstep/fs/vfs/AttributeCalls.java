@@ -14,21 +14,22 @@ import io.lockstep.wire.posix.AttributeUpdate;
 /**
  * Decides who makes a change of attributes. Size and times of a file belong to the holder of its
  * lease, so they are changed through its content. So are setuid, setgid and capabilities, because
- * the holder relies on their absence. The master changes everything else. Immutable.
+ * the holder relies on their absence. The master changes everything else, and the times of a file
+ * that nobody is writing if they are written behind (P18). Immutable.
  */
 final class AttributeCalls {
   private final Lookups lookups;
   private final InodeAttributes inodes;
   private final Names names;
   private final NameChanges changes;
-  private final WriteBehind behind;
+  private final AttributesBehind behind;
   private final HolderAttributes holder;
 
   AttributeCalls(
       Lookups lookups,
       Names names,
       NameChanges changes,
-      WriteBehind behind,
+      AttributesBehind behind,
       HolderAttributes holder) {
     this.lookups = lookups;
     this.inodes = lookups.inodes();
@@ -67,11 +68,10 @@ final class AttributeCalls {
     if (change.belongsToHolder() || change.setsPrivileges(known)) {
       Attributes now = lookups.attributes(inode);
       if (now.getType() == FileType.REGULAR) {
-        return changeContent(asked, now, set.build(), handle);
+        return changeContent(asked, now, set.build(), handle, change.setsOnlyTimes());
       }
     }
-    Attributes answered =
-        set.hasSize() || set.hasFlags() ? null : behind.trySetAttributes(set.build());
+    Attributes answered = set.hasSize() || set.hasFlags() ? null : behind.trySet(set.build());
     return lookups.onSeen(
         answered == null
             ? changes.sendAndShow(Request.newBuilder().setSetAttributes(set), inodes.now())
@@ -79,7 +79,12 @@ final class AttributeCalls {
   }
 
   private Attributes changeContent(
-      InodeAttributes.Moment asked, Attributes now, SetAttributes set, long handle) throws Outcome {
+      InodeAttributes.Moment asked,
+      Attributes now,
+      SetAttributes set,
+      long handle,
+      boolean onlyTimes)
+      throws Outcome {
     // The master does not see the times that the holder keeps.
     ErrorCode rights = new AttributeUpdate(now.toBuilder(), set).checkRights();
     if (!rights.isOk()) {
@@ -90,6 +95,10 @@ final class AttributeCalls {
     }
     if (Resize.isPlain(set)) {
       return holder.truncate(now, set, handle);
+    }
+    Attributes answered = onlyTimes ? behind.trySetFileTimes(set) : null;
+    if (answered != null) {
+      return asked.showChanged(answered, false);
     }
     NameChanges.Execution byContent =
         _ -> {

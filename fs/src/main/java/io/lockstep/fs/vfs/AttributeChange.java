@@ -95,6 +95,15 @@ public final class AttributeChange {
     return size != null || atime != null || mtime != null || atimeNow || mtimeNow || flags != null;
   }
 
+  boolean setsOnlyTimes() {
+    return size == null
+        && flags == null
+        && mode == null
+        && uid == null
+        && gid == null
+        && xattr == null;
+  }
+
   /**
    * Whether it is a chmod, chown or setfacl that the caller may do, and that sets what the file has
    * already. Programs such as tar and cp do that to each file.

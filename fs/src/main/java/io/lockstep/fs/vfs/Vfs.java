@@ -119,12 +119,13 @@ public final class Vfs implements AutoCloseable {
     Opener opener = new Opener(this.master, contents, lookups, names, changes, behind, openInodes);
     this.files = new Files(this.master, contents, names, behind, opener, openInodes, options);
     HolderAttributes holder = new HolderAttributes(this.master, contents, names, opener, files);
-    this.attributeCalls = new AttributeCalls(lookups, names, changes, behind, holder);
+    AttributesBehind updates = new AttributesBehind(this.master, contents, behind);
+    this.attributeCalls = new AttributeCalls(lookups, names, changes, updates, holder);
     this.lostAndFound = new LostAndFound(this.master, lookups, changes, opener, openInodes);
     this.held = new HeldInodes(this.master, openInodes);
     this.directories = new Directories(lookups, options);
     this.xattrs =
-        new XattrCalls(this.master, lookups, changes, contents, attributeCalls, options.acls());
+        new XattrCalls(this.master, lookups, changes, updates, attributeCalls, options.acls());
     this.privileges = new PrivilegeRemoval(lookups, names, changes);
     this.locks = new Locks(fileLocks, files, this.master);
     this.cacheTimeouts = new KernelCacheTimeouts(names, lookups, threads);

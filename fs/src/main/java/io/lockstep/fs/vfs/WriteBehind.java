@@ -34,10 +34,8 @@ import io.lockstep.wire.message.RemoveEntry;
 import io.lockstep.wire.message.RemoveEntryReply;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
-import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
 import io.lockstep.wire.posix.AccountIds;
-import io.lockstep.wire.posix.AttributeUpdate;
 import io.lockstep.wire.posix.ChangeTimes;
 import io.lockstep.wire.posix.EntryNames;
 import io.lockstep.wire.posix.InodeFlags;
@@ -266,13 +264,18 @@ final class WriteBehind {
     return !asked.getDirectory() || names.cache().isEmpty(inode.getInode()) ? inode : null;
   }
 
-  /**
-   * Sets mode, owner or times. Returns the attributes after that, or null.
-   *
-   * @param asked no size, and no times of a regular file: these belong to its lease
-   */
-  @Nullable Attributes trySetAttributes(SetAttributes asked) throws Outcome {
-    long inode = asked.getInode();
+  /** Works out one change of an inode's attributes. */
+  interface Update {
+    /**
+     * Completes the change, and applies it to the attributes at this time. Returns false if the
+     * master has to decide.
+     */
+    boolean tryApply(Attributes.Builder inode, ApplyChanges.Change.Builder change, Timestamp now);
+  }
+
+  /** Queues a change of this inode. Returns the attributes after it, or null. */
+  @Nullable Attributes tryUpdate(long inode, Request.Builder request, Update update)
+      throws Outcome {
     long directory =
         begin(inode) && names.attributes(inode) != null ? names.cache().covering(inode) : 0;
     if (directory == 0) {
@@ -281,34 +284,34 @@ final class WriteBehind {
     maybeAsk(directory, false);
     long ticket = queue.ticket();
     Reply reply =
-        answer(
-            Request.newBuilder().setSetAttributes(asked),
-            pending -> queueAttributes(ticket, pending, asked, directory));
+        queue.holds(directory)
+            ? answer(request, pending -> queueUpdate(ticket, pending, inode, update, directory))
+            : null;
     return reply == null ? null : reply.getAttributes().getAttributes();
   }
 
-  private NameChanges.@Nullable Result queueAttributes(
-      long ticket, PendingMutation pending, SetAttributes asked, long directory) {
-    long inode = asked.getInode();
+  private NameChanges.@Nullable Result queueUpdate(
+      long ticket, PendingMutation pending, long inode, Update update, long directory) {
     Attributes before = names.attributes(inode);
-    Attributes.Builder after = before == null ? Attributes.newBuilder() : before.toBuilder();
-    AttributeUpdate update = new AttributeUpdate(after, asked);
-    boolean known =
-        before != null && update.check().isOk() && names.cache().covering(inode) == directory;
-    ApplyChanges.Change.Builder change = change().setSetAttributes(asked);
-    if (known && master.level() >= FeatureLevel.SEVENTH) {
+    if (before == null || names.cache().covering(inode) != directory) {
+      return null;
+    }
+    ApplyChanges.Change.Builder change = change();
+    if (master.level() >= FeatureLevel.SEVENTH) {
       change.setFormer(Inodes.modeAndOwner(before));
     }
-    if (after.getType() == FileType.REGULAR) {
+    if (before.getType() == FileType.REGULAR) {
       // The master takes a later ctime for that of a later write.
       change.setWallTimeNs(
-          ChangeTimes.after(Convert.nanos(after.getCtime()), change.getWallTimeNs()));
+          ChangeTimes.after(Convert.nanos(before.getCtime()), change.getWallTimeNs()));
     }
+    Attributes.Builder after = before.toBuilder();
+    boolean known = update.tryApply(after, change, timeOf(change));
     ChangeQueue.Queued queued = tryAdd(ticket, pending, known, List.of(directory), change);
     if (queued == null) {
       return null;
     }
-    if (update.apply(timeOf(change))) {
+    if (!after.getCtime().equals(before.getCtime())) {
       maybeReplaceCtime(after, change);
     }
     return new NameChanges.Result(NameChanges.replyWith(after.build()), queued);

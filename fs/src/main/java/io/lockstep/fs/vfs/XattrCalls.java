@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
-import io.lockstep.fs.calls.Contents;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.wire.Replies;
@@ -36,7 +35,7 @@ final class XattrCalls {
   private final MasterCalls master;
   private final Lookups lookups;
   private final NameChanges changes;
-  private final Contents contents;
+  private final AttributesBehind behind;
   private final AttributeCalls attributes;
   private final boolean acls;
 
@@ -44,13 +43,13 @@ final class XattrCalls {
       MasterCalls master,
       Lookups lookups,
       NameChanges changes,
-      Contents contents,
+      AttributesBehind behind,
       AttributeCalls attributes,
       boolean acls) {
     this.master = master;
     this.lookups = lookups;
     this.changes = changes;
-    this.contents = contents;
+    this.behind = behind;
     this.attributes = attributes;
     this.acls = acls;
   }
@@ -82,7 +81,8 @@ final class XattrCalls {
 
   private ByteString value(long inode, InlineXattr inline) throws Outcome {
     // The kernel asks before a write, which must not need the master.
-    boolean knownAbsent = inline == InlineXattr.CAPABILITY && !contents.mayHaveSetuid(inode);
+    boolean knownAbsent =
+        inline == InlineXattr.CAPABILITY && !behind.contents().mayHaveSetuid(inode);
     return knownAbsent ? ByteString.EMPTY : inline.in(lookups.attributes(inode));
   }
 
@@ -118,7 +118,9 @@ final class XattrCalls {
       throw new Outcome(ErrorCode.ARGUMENTS_TOO_LONG, "xattr of " + value.size() + " bytes");
     }
     if (inline == null) {
-      changes.send(Request.newBuilder().setSetXattr(asked));
+      if (!behind.trySet(asked)) {
+        changes.send(Request.newBuilder().setSetXattr(asked));
+      }
       return;
     }
     if (asked.getReplace()) {
@@ -136,10 +138,11 @@ final class XattrCalls {
   void remove(Caller caller, long inode, ByteString name) throws Outcome {
     InlineXattr inline = checkName(name);
     if (inline == null) {
-      changes.send(
-          Request.newBuilder()
-              .setRemoveXattr(
-                  RemoveXattr.newBuilder().setInode(inode).setName(name).setCaller(caller)));
+      RemoveXattr asked =
+          RemoveXattr.newBuilder().setInode(inode).setName(name).setCaller(caller).build();
+      if (!behind.tryRemove(asked)) {
+        changes.send(Request.newBuilder().setRemoveXattr(asked));
+      }
       return;
     }
     // As on ext4, it is no error to remove a list that is not there.

@@ -28,6 +28,7 @@ import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.message.SetRecord;
 import io.lockstep.wire.posix.ChangeTimes;
+import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -244,6 +245,8 @@ final class DelegationOperations {
       case CREATE_INODE -> request.setCreateInode(change.getCreateInode());
       case REMOVE_ENTRY -> request.setRemoveEntry(change.getRemoveEntry());
       case SET_ATTRIBUTES -> request.setSetAttributes(change.getSetAttributes());
+      case SET_XATTR -> request.setSetXattr(change.getSetXattr());
+      case REMOVE_XATTR -> request.setRemoveXattr(change.getRemoveXattr());
       case BODY_NOT_SET -> {}
     }
     Request mutation = request.build();
@@ -277,8 +280,8 @@ final class DelegationOperations {
       return operation.getWallTimeNs();
     }
     Attributes file =
-        change.hasSetAttributes() && StoredLevel.of(state) >= FeatureLevel.FOURTH
-            ? namespace.attributes(state, change.getSetAttributes().getInode())
+        Inodes.changedBy(change) != 0 && StoredLevel.of(state) >= FeatureLevel.FOURTH
+            ? namespace.attributes(state, Inodes.changedBy(change))
             : null;
     if (file == null || file.getType() != FileType.REGULAR) {
       return change.getWallTimeNs();

@@ -60,8 +60,8 @@ final class SkippedChanges {
         switch (change.getBodyCase()) {
           case REMOVE_ENTRY -> tryKeep(change.getRemoveEntry());
           case CREATE_INODE -> tryDrop(change.getCreateInode(), change.getInode());
-          case SET_ATTRIBUTES ->
-              dropped.contains(change.getSetAttributes().getInode()) || isOvertaken(change);
+          case SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR ->
+              dropped.contains(Inodes.changedBy(change)) || isOvertaken(change);
           case GIVE_BACK, CAUGHT_UP, BODY_NOT_SET -> false;
         };
     if (skips) {
@@ -81,7 +81,7 @@ final class SkippedChanges {
   }
 
   private boolean isOvertaken(ApplyChanges.Change change) {
-    Attributes now = namespace.attributes(state, change.getSetAttributes().getInode());
+    Attributes now = namespace.attributes(state, Inodes.changedBy(change));
     return now != null
         && change.hasFormer()
         && !change.getFormer().equals(Inodes.modeAndOwner(now));

@@ -9,6 +9,7 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.FileLayout;
 import io.lockstep.wire.message.FileType;
+import io.lockstep.wire.message.FormerTimes;
 import io.lockstep.wire.message.InodeRecord;
 import io.lockstep.wire.message.SetAttributes;
 import io.lockstep.wire.message.Timestamp;
@@ -255,15 +256,38 @@ final class Inode {
   ErrorCode update(SetAttributes asked, Timestamp now) {
     AttributeUpdate update = new AttributeUpdate(attributes, asked);
     ErrorCode code = update.check();
+    Timestamp atime = attributes.getAtime();
+    Timestamp mtime = attributes.getMtime();
     if (code.isOk() && update.apply(now)) {
       changed = true;
       maybeReplaceCtime(now);
-      if (asked.hasMtime() || asked.getMtimeNow() || asked.hasSize()) {
+      if (asked.hasFormerTimes()) {
+        keepLaterTimes(asked, atime, mtime);
+      } else if (asked.hasMtime() || asked.getMtimeNow() || asked.hasSize()) {
         setMtime(
             attributes.getMtime(), asked.hasMtime() ? Convert.token(asked.getToken()) : Token.NONE);
       }
     }
     return code;
+  }
+
+  /**
+   * Ends a utimens that was written behind. Of these times from before it, those stay that a later
+   * writer has reported (P18).
+   */
+  private void keepLaterTimes(SetAttributes asked, Timestamp atime, Timestamp mtime) {
+    FormerTimes former = asked.getFormerTimes();
+    Token known = Convert.token(former.getSizeToken());
+    boolean overtaken = known.isOlderThan(sizeToken());
+    if (overtaken && !atime.equals(former.getAtime())) {
+      attributes.setAtime(atime);
+    }
+    if (overtaken && (!mtime.equals(former.getMtime()) || known.isOlderThan(mtimeChosenUnder()))) {
+      attributes.setMtime(mtime);
+    } else if (asked.hasMtime() || asked.getMtimeNow()) {
+      // It outlasts the settling of earlier writes, and of no later one.
+      setMtime(attributes.getMtime(), known);
+    }
   }
 
   /**

@@ -92,6 +92,10 @@ final class HeldTimes {
     }
   }
 
+  boolean isAnyHeld() {
+    return changedAtNs != 0;
+  }
+
   boolean hasUntoldChoice() {
     return mtimeChosen && needMaster();
   }

@@ -170,6 +170,16 @@ public final class WriteBuffer {
     }
   }
 
+  /** Whether the file was changed here since the master last had the newest times. */
+  public boolean holdsTimes() {
+    lock.lock();
+    try {
+      return times.isAnyHeld();
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** A segment of this file was written. The times of a large file are kept here, with its head. */
   public void onSegmentWritten(long wallTimeNs) {
     lock.lock();

@@ -306,6 +306,12 @@ public final class ReplicationClient implements SessionEvents, AutoCloseable {
     };
   }
 
+  /** See {@link io.lockstep.replication.writes.SizeOwner#leavesTimesTo}. */
+  public boolean leavesTimesTo(Attributes answer) {
+    FileWrites file = table.find(answer.getInode());
+    return file == null || file.owner().leavesTimesTo(answer);
+  }
+
   /** Blocks while neither this mount nor the master knows the size of the file. */
   public void awaitOwner(long inode) throws Outcome {
     FileWrites file = table.find(inode);

@@ -56,6 +56,18 @@ public final class SizeOwner {
     return owner == Owner.MOUNT && !token.isOlderThan(Convert.token(answer.getSizeToken()));
   }
 
+  /**
+   * Whether the times in this answer are the newest, and the next write will be reported under a
+   * newer token than its own (P18).
+   */
+  public boolean leavesTimesTo(Attributes answer) {
+    return switch (owner) {
+      case MASTER -> true;
+      case MOUNT -> Convert.token(answer.getSizeToken()).isOlderThan(token) && !buffer.holdsTimes();
+      case NOBODY -> false;
+    };
+  }
+
   /** Whether this mount has the exclusive lease, or has just created the file. */
   public boolean isMount() {
     return owner == Owner.MOUNT;

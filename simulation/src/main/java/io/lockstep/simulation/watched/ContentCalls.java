@@ -91,6 +91,16 @@ final class ContentCalls {
     }
   }
 
+  /** Sets the times, by name or as touch does. */
+  void touch(Place place) throws Outcome {
+    if (tryFind(place) && chance.nextBoolean()) {
+      open(OpenMode.READ_WRITE);
+      whileOpen(this::setTimes);
+    } else if (file != null) {
+      program.unlessRemoved(file, this::setTimes);
+    }
+  }
+
   private boolean tryFind(Place place) throws Outcome {
     Node found = program.lookup(place);
     file = found != null && found.isRegular() ? found : null;

@@ -21,7 +21,7 @@ final class Script {
 
   void run() throws Outcome {
 
-    switch (chance.nextInt(20)) {
+    switch (chance.nextInt(21)) {
       case 0, 1, 2, 3, 4 -> new ContentCalls(program).edit(program.anyPlace());
       case 5, 6, 7 -> new ContentCalls(program).follow(program.anyPlace());
       case 8, 9 -> program.list(program.anyPlace().directory());
@@ -30,6 +30,7 @@ final class Script {
       case 12 -> linkForAWhile();
       case 13 -> replaceSymlink();
       case 14 -> program.inspectAny();
+      case 15 -> restamp();
       default -> changeAny();
     }
   }
@@ -98,10 +99,28 @@ final class Script {
       Node node = program.lookup(place);
       if (node == null) {
         make(place);
-      } else if (chance.nextBoolean()) {
-        names.chmod(node);
       } else {
-        names.remove(place, node);
+        switch (chance.nextInt(6)) {
+          case 0 -> names.chmod(node);
+          case 1 -> names.changeXattr(node);
+          case 2 -> new ContentCalls(program).touch(place);
+          default -> names.remove(place, node);
+        }
+      }
+      program.hurry();
+    }
+  }
+
+  /** As {@link #unpack}, but the files stay, as with {@code chmod -R} or {@code touch *}. */
+  private void restamp() throws Outcome {
+    program.stage.pace.leaveAlone(program.mount, chance);
+    for (int i = 0; i < RUN_LENGTH; i++) {
+      Place place = program.anyPlace();
+      Node node = program.lookup(place);
+      if (node != null && node.isRegular() && chance.nextBoolean()) {
+        new ContentCalls(program).touch(place);
+      } else {
+        names.changeXattr(node == null ? place.directory() : node);
       }
       program.hurry();
     }

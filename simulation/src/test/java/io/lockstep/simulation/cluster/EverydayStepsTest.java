@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.fs.vfs.Vfs;
 import io.lockstep.metadata.raft.ReplicatedLog;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Request.BodyCase;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -65,6 +67,29 @@ class EverydayStepsTest extends BehindCase {
               vfs.files().release(source);
               vfs.files().release(copy);
             }))
+        .isLessThan(0.3);
+  }
+
+  @Test
+  void changesOfTimesAndExtendedAttributesNeedFewEntries() {
+    AttributeChange times = new AttributeChange().mtime(Convert.timestamp(7));
+    assertThat(entriesForEach((_, inode) -> vfs.setAttributes(ROOT, inode, times)))
+        .as("utimens")
+        .isLessThan(0.3);
+    assertThat(entriesForEach((_, inode) -> vfs.setXattr(ROOT, inode, XATTR, XATTR, false, false)))
+        .as("setxattr")
+        .isLessThan(0.3);
+    assertThat(entriesForEach((_, inode) -> vfs.removeXattr(ROOT, inode, XATTR)))
+        .as("removexattr")
+        .isLessThan(0.3);
+    assertThat(
+            entriesForEach((_, inode) -> {
+              long handle = vfs.files().open(ROOT, inode, OpenMode.READ_WRITE);
+              vfs.setAttributes(ROOT, inode, new AttributeChange().atimeNow().mtimeNow());
+              vfs.files().flush(handle);
+              vfs.files().release(handle);
+            }))
+        .as("touch")
         .isLessThan(0.3);
   }
 

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.wire.Convert;
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesOrBuilder;
 import io.lockstep.wire.message.Caller;
@@ -86,6 +87,16 @@ public final class Inodes {
   /** Whether the inode is known to have no extended attributes, beside ACLs and capabilities. */
   public static boolean lacksXattrs(Attributes inode) {
     return inode.hasXattrBytes() && inode.getXattrBytes() == 0;
+  }
+
+  /** The inode whose attributes or extended attributes this change sets; 0 = none. */
+  public static long changedBy(ApplyChanges.Change change) {
+    return switch (change.getBodyCase()) {
+      case SET_ATTRIBUTES -> change.getSetAttributes().getInode();
+      case SET_XATTR -> change.getSetXattr().getInode();
+      case REMOVE_XATTR -> change.getRemoveXattr().getInode();
+      case CREATE_INODE, REMOVE_ENTRY, GIVE_BACK, CAUGHT_UP, BODY_NOT_SET -> 0;
+    };
   }
 
   public static ModeAndOwner modeAndOwner(Attributes inode) {

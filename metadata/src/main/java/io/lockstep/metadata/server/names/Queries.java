@@ -345,7 +345,9 @@ public final class Queries {
       }
       case READ_DIRECTORY -> Set.of(request.getReadDirectory().getInode());
       case GET_ATTRIBUTES -> namespace.covering(state, request.getGetAttributes().getInode());
-      // No holder of a delegation changes extended attributes, or the target of a link.
+      case GET_XATTR -> namespace.covering(state, request.getGetXattr().getInode());
+      case LIST_XATTR -> namespace.covering(state, request.getListXattr().getInode());
+      // The target of a link never changes.
       default -> Set.of();
     };
   }

@@ -1,0 +1,142 @@
+package io.lockstep.fs.vfs;
+
+import com.google.protobuf.ByteString;
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.FeatureLevel;
+import io.lockstep.core.Limits;
+import io.lockstep.core.Outcome;
+import io.lockstep.fs.calls.Contents;
+import io.lockstep.fs.calls.MasterCalls;
+import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.Caller;
+import io.lockstep.wire.message.FormerTimes;
+import io.lockstep.wire.message.GetXattr;
+import io.lockstep.wire.message.RemoveXattr;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
+import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.message.SetXattr;
+import io.lockstep.wire.message.Timestamp;
+import io.lockstep.wire.posix.AttributeUpdate;
+import io.lockstep.wire.posix.Inodes;
+import io.lockstep.wire.posix.XattrRules;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether a change of attributes or extended attributes must succeed, and works out its
+ * result, so that {@link WriteBehind} can answer it (P18). Immutable.
+ */
+record AttributesBehind(MasterCalls master, Contents contents, WriteBehind behind) {
+  /**
+   * Sets mode, owner or times. Returns the attributes after that, or null.
+   *
+   * @param asked no size, and no times of a regular file
+   */
+  @Nullable Attributes trySet(SetAttributes asked) throws Outcome {
+    return behind.tryUpdate(
+        asked.getInode(),
+        Request.newBuilder().setSetAttributes(asked),
+        (inode, change, now) -> {
+          change.setSetAttributes(asked);
+          return tryApply(inode, asked, now);
+        });
+  }
+
+  /** The same for nothing but the times of a regular file, if no writer holds newer ones. */
+  @Nullable Attributes trySetFileTimes(SetAttributes asked) throws Outcome {
+    if (master.level() < FeatureLevel.SEVENTH) {
+      return null;
+    }
+    return behind.tryUpdate(
+        asked.getInode(),
+        Request.newBuilder().setSetAttributes(asked),
+        (file, change, now) -> {
+          FormerTimes.Builder former =
+              FormerTimes.newBuilder()
+                  .setAtime(file.getAtime())
+                  .setMtime(file.getMtime())
+                  .setSizeToken(file.getSizeToken());
+          change.setSetAttributes(asked.toBuilder().setFormerTimes(former));
+          return !file.hasLayout()
+              && contents.leavesTimesTo(file.build())
+              && tryApply(file, asked, now);
+        });
+  }
+
+  private static boolean tryApply(Attributes.Builder inode, SetAttributes asked, Timestamp now) {
+    AttributeUpdate update = new AttributeUpdate(inode, asked);
+    boolean allowed = update.check().isOk();
+    if (allowed) {
+      update.apply(now);
+    }
+    return allowed;
+  }
+
+  /** Under a quota, only the master knows whether the attribute fits (P47). */
+  boolean trySet(SetXattr asked) throws Outcome {
+    ByteString name = asked.getName();
+    WriteBehind.Update update =
+        (inode, change, now) -> {
+          int bytes = inode.getXattrBytes() + name.size() + 1 + asked.getValue().size();
+          if (!mayChange(inode, name, asked.getCaller()) || bytes > Limits.XATTR_LIST_BYTES_MAX) {
+            return false;
+          }
+          if ((asked.getCreate() && !readGives(inode, name, ErrorCode.NO_ATTRIBUTE))
+              || (asked.getReplace() && !readGives(inode, name, ErrorCode.OK))) {
+            return false;
+          }
+          // If the change is late, it must not replace what another mount has set meanwhile (P32).
+          change.setSetXattr(
+              asked.toBuilder().setCreate(asked.getCreate() || inode.getXattrBytes() == 0));
+          inode.setSecurityXattrs(inode.getSecurityXattrs() || XattrRules.isSecurity(name));
+          Inodes.changedAt(inode.setXattrBytes(bytes), now);
+          return true;
+        };
+    return !contents.hasQuota()
+        && behind.tryUpdate(asked.getInode(), Request.newBuilder().setSetXattr(asked), update)
+            != null;
+  }
+
+  boolean tryRemove(RemoveXattr asked) throws Outcome {
+    ByteString name = asked.getName();
+    WriteBehind.Update update =
+        (inode, change, now) -> {
+          Reply old = mayChange(inode, name, asked.getCaller()) ? read(inode, name) : null;
+          if (old == null || !Replies.isOk(old)) {
+            return false;
+          }
+          change.setRemoveXattr(asked);
+          int bytes = name.size() + 1 + old.getGetXattr().getValue().size();
+          Inodes.changedAt(inode.setXattrBytes(inode.getXattrBytes() - bytes), now);
+          return true;
+        };
+    return behind.tryUpdate(asked.getInode(), Request.newBuilder().setRemoveXattr(asked), update)
+        != null;
+  }
+
+  /** The master tells the size of the extended attributes from feature level 7 on. */
+  private static boolean mayChange(Attributes.Builder inode, ByteString name, Caller caller) {
+    return inode.hasXattrBytes()
+        && XattrRules.checkName(name).isOk()
+        && XattrRules.checkMayChange(inode.build(), name, caller).isOk();
+  }
+
+  private boolean readGives(Attributes.Builder inode, ByteString name, ErrorCode answer) {
+    return Replies.code(read(inode, name)) == answer;
+  }
+
+  /** A question costs no log entry, and the delegation keeps its answer right. */
+  private Reply read(Attributes.Builder inode, ByteString name) {
+    if (inode.getXattrBytes() == 0) {
+      return Replies.failure(ErrorCode.NO_ATTRIBUTE, "the inode has no extended attributes");
+    }
+    GetXattr.Builder get = GetXattr.newBuilder().setInode(inode.getInode()).setName(name);
+    try {
+      return master.askAny(Request.newBuilder().setGetXattr(get).build());
+    } catch (Outcome e) {
+      // Nothing has changed yet, so the outcome of the change is not in doubt.
+      return Replies.failure(e.code(), "the master does not answer");
+    }
+  }
+}
