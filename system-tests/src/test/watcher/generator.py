@@ -52,8 +52,9 @@ class _Generator:
 
     def lines(self):
         phrases = (self._rewrite, self._edit, self._go_on, self._replace, self._temporary, self._attribute,
-                   self._name, self._directory, self._burst, self._glance, self._change_watchers)
-        usual = (5, 4, 4, 1, 1, 4, 3, 1, 0.5 if self._syncing else 2, 2, 1)
+                   self._name, self._directory, self._burst, self._glance, self._change_watchers,
+                   self._other_name, self._relink)
+        usual = (5, 4, 4, 1, 1, 4, 3, 1, 0.5 if self._syncing else 2, 2, 1, 2, 1)
         weights = [weight * self._pick(0.01, 1, 1, 3) for weight in usual]
         self._make_directories()
         self._change_watchers()
@@ -234,8 +235,30 @@ class _Generator:
                                       (("open", 0, name, "creat,w"), "unlink"))
             self._add(*make)
             self._add(*self._pick((remove, name), (remove, name), ("chmod", name, oct(0o700))))
+        for _ in range(self._pick(0, 2, 4)):
+            self._attribute(path)
         self._add("unlink", path)
         self._rewrite(path)
+
+    def _other_name(self):
+        """Changes a file that both mounts have cached, through a name that neither watches. That may be written behind."""
+        path, other = self._file(), self._pick("other", "other", self._parent() + "/other")
+        self._add("link", path, other)
+        for _ in range(self._pick(0, 0, 10)):
+            self._add("setxattr", other, "user")
+        for change in (lambda: self._attribute(other), lambda: self._add("unlink", other)):
+            self._add("look", "stat", path, mount=self._pick(*MOUNTS))
+            change()
+            self._add("look", self._pick("stat", "stat", "xattrs"), path, mount=self._pick(*MOUNTS))
+
+    def _relink(self):
+        """Replaces one symbolic link by another, as `ln -sf` does."""
+        path, reader = self._file(), self._pick(*MOUNTS)
+        for _ in range(2):
+            self._add("symlink", "new")
+            self._add("rename", "new", path, "replace")
+            self._add("look", "readlink", path, mount=reader)
+        self._replace()
 
     def _glance(self):
         self._add("look", *self._sight(), mount=self._pick(*MOUNTS))

@@ -35,8 +35,17 @@ class CacheWatchTest {
             "cache.onChanged(pending, reply.getAttributes().getAttributes(), grant)",
             "cache.onRefused(pending)")),
     LINK_COUNT(
-        "link count from the cache",
-        Patch.of("io.lockstep.fs.names.LeasedNames", "attributes.getNlink() != 1", "false")),
+        "(link count|ctime) from the cache",
+        Patch.of(
+            "io.lockstep.metadata.namespace.AffectedDirectories",
+            "directories.addAll(rows.parents(after.getInode()));",
+            "")),
+    OTHER_NAME(
+        "(mode|[amc]time) from",
+        Patch.of(
+            "io.lockstep.metadata.namespace.AffectedDirectories",
+            "case SET_ATTRIBUTES -> attributes(",
+            "case SET_ATTRIBUTES -> attributes(reply.getAttributes().getAttributes().getParentsCount() > 0 ? null : ")),
     XATTRS(
         "(xattr|ctime) from the cache",
         Patch.of(
@@ -123,7 +132,6 @@ class CacheWatchTest {
   void watcherSeesEachKindOfWrongAnswer(Mutant mutant) {
     long first =
         switch (mutant) {
-          case LINK_COUNT -> 240;
           case BYTES, KERNEL_PAGES -> 64;
           default -> 1;
         };

@@ -56,10 +56,16 @@ public final class Backlog {
             && batch.names.contains(new Batch.Name(walk.getInode(), walk.getNames(0))));
   }
 
-  /** Whether a lookup that has overtaken these batches has found an inode that they change. */
+  /**
+   * Whether a lookup that has overtaken these batches has found an inode that they may change,
+   * perhaps under another of its names.
+   */
   public boolean outdates(Reply answer) {
     return rules.repeatsOutdatedLookup()
-        && answer.getWalk().getFoundList().stream().anyMatch(found -> changes(found.getInode()));
+        && answer.getWalk().getFoundList().stream()
+            .anyMatch(found ->
+                changes(found.getInode())
+                    || found.getParentsList().stream().anyMatch(this::changes));
   }
 
   /**

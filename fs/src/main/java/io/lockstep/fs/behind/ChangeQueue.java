@@ -294,7 +294,7 @@ public final class ChangeQueue {
    * null, and the change has to go the usual way.
    *
    * @param alone whether no other change of its inodes is under way
-   * @param directories its own, then the one that it removes, if any
+   * @param directories its own, then the one that it removes, or those with other names of its file
    */
   public @Nullable Queued tryAdd(
       long taken, boolean alone, List<Long> directories, ApplyChanges.Change.Builder change) {
@@ -332,7 +332,9 @@ public final class ChangeQueue {
   @GuardedBy("lock")
   private Queued add(Batch batch, List<Long> directories, ApplyChanges.Change.Builder change) {
     CompletableFuture<Void> leased = new CompletableFuture<>();
-    delegations.onUsed(directories.get(0), nowNs());
+    directories.stream()
+        .filter(delegations::holds)
+        .forEach(each -> delegations.onUsed(each, nowNs()));
     if (change.hasCreateInode()) {
       change.setInode(delegations.takeInode());
     }

@@ -63,7 +63,7 @@ public final class CachedEntries {
   }
 
   /**
-   * ACLs and targets of links. Those of one directory are alike, so the longest counts for each.
+   * ACLs, targets and parents. Those of one directory are alike, so the longest counts for each.
    */
   void onExtras(int bytes) {
     extraBytesMax = Math.max(extraBytesMax, bytes);

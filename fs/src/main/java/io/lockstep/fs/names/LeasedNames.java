@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  * is full, it gives up the directory that was not used for the longest time. A directory of more
  * than one page shrinks by degrees ({@link CachedEntries}), and never displaces all others.
  *
- * <p>A file belongs to the one directory that covers it and has an entry of it. Its attributes are
- * dropped together with that directory.
+ * <p>A file belongs to one directory that covers it and has an entry of it: of several, to the one
+ * that has shown it last. Its attributes are dropped together with that directory.
  *
  * <p>Confined to the lock of its {@link NameCache}.
  */
@@ -110,7 +110,11 @@ public final class LeasedNames {
      */
     boolean dropped;
 
-    FileNote(Directory directory) {
+    /** Whether it has had several names under this note. */
+    final boolean linked;
+
+    FileNote(Directory directory, boolean linked) {
+      this.linked = linked;
       this.directory = directory;
     }
   }
@@ -154,6 +158,7 @@ public final class LeasedNames {
   private long sizeBytes;
   private @Nullable Directory largest;
   private boolean notesUses = true;
+  private boolean keepsLinked = true;
 
   /**
    * @param sizeBytesMax of heap
@@ -375,7 +380,8 @@ public final class LeasedNames {
 
   /** Stores the attributes of a file that has an entry in the directory. */
   void note(Directory directory, Attributes attributes, boolean covered) {
-    if (attributes.getNlink() != 1 || !isLive(directory)) {
+    boolean linked = keepsLinked && attributes.getParentsList().contains(directory.inode);
+    if ((attributes.getNlink() != 1 && !linked) || !isLive(directory)) {
       removeFile(attributes.getInode());
       return;
     }
@@ -385,13 +391,38 @@ public final class LeasedNames {
         || !covered
         || !attributes.equals(unpack(file))) {
       removeFile(attributes.getInode());
-      file = new FileNote(directory);
+      file = new FileNote(directory, linked);
       files.put(attributes.getInode(), file);
       if (covered) {
         keepUnpacked(file, attributes);
         countExtras(directory, attributes);
       }
     }
+  }
+
+  /** Whether files with several names are stored from now on. If not, they are forgotten. */
+  void keepLinked(boolean keeps) {
+    if (keepsLinked && !keeps) {
+      files.keySet().stream()
+          .filter(inode -> files.get(inode).linked)
+          .toList()
+          .forEach(this::removeFile);
+    }
+    keepsLinked = keeps;
+  }
+
+  /** The directories that have names of the linked files among the first entries of this one. */
+  Set<Long> sharingFiles(long inode) {
+    Directory directory = directories.get(inode);
+    Set<Long> found = new LinkedHashSet<>();
+    if (directory != null) {
+      directory.entries.describedInodes().stream()
+          .limit(CachedEntries.PAGE_ENTRIES_MAX)
+          .map(files::get)
+          .filter(file -> file != null && file.linked && unpack(file) != null)
+          .forEach(file -> found.addAll(unpack(file).getParentsList()));
+    }
+    return found;
   }
 
   /** Stores the attributes of a directory; null = the master has to be asked. */
@@ -407,7 +438,10 @@ public final class LeasedNames {
 
   private void countExtras(Directory directory, Attributes kept) {
     int bytes =
-        kept.getAccessAcl().size() + kept.getDefaultAcl().size() + kept.getSymlinkTarget().size();
+        kept.getAccessAcl().size()
+            + kept.getDefaultAcl().size()
+            + kept.getSymlinkTarget().size()
+            + kept.getParentsCount() * Long.BYTES;
     if (bytes > 0 && isLive(directory)) {
       sizeBytes -= directory.entries.sizeBytes();
       directory.entries.onExtras(bytes);

@@ -8,6 +8,7 @@ import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.NamesGrant;
 import io.lockstep.wire.message.RenameEntryOrBuilder;
 import io.lockstep.wire.message.RenameEntryReply;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +40,8 @@ final class MutationResults {
 
   boolean isAlone(PendingMutation change, long directory) {
     boolean alone =
-        change.inodes[0] == directory || changes.isQuietSince(directory, change.ask.moment);
+        Arrays.stream(change.inodes).anyMatch(inode -> inode == directory)
+            || changes.isQuietSince(directory, change.ask.moment);
     for (long inode : change.inodes) {
       alone &= changes.isAlone(inode, change.ask.moment);
     }
@@ -51,6 +53,8 @@ final class MutationResults {
       changes.endUnknown(inode);
       names.forget(inode);
     }
+    // It may change a file that is cached under another of its names.
+    names.keepLinked(false);
     lookups.end(change.ask);
   }
 

@@ -15,6 +15,7 @@ import io.lockstep.wire.message.RenameEntryReply;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -24,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  * that it holds (P14). Has no clock: {@code Names} checks whether the leases are still valid.
  *
  * <p>A lease on a directory covers its entries, absent names, its own attributes, and the
- * attributes of some children: those that are no directories, have one link, and are not being
- * written by another session.
+ * attributes of some children: those that are no directories, have one link or come with their
+ * parents, and are not being written by another session.
  *
  * <p>Changes by other sessions cannot make the cache wrong, because the master answers them only
  * after the lease was recalled. Changes by this mount recall nothing, so the cache has to know of
@@ -158,6 +159,13 @@ public final class NameCache {
   public List<Long> below(long top, int max) {
     synchronized (lock) {
       return names.below(top, max);
+    }
+  }
+
+  /** See {@link LeasedNames#sharingFiles}. */
+  public Set<Long> sharingFiles(long directory) {
+    synchronized (lock) {
+      return names.sharingFiles(directory);
     }
   }
 
@@ -457,6 +465,7 @@ public final class NameCache {
       lookups.voidOpenQuestions();
       if (session) {
         changes.endSession();
+        names.keepLinked(true);
       }
     }
   }

@@ -40,10 +40,12 @@ import io.lockstep.wire.posix.ChangeTimes;
 import io.lockstep.wire.posix.EntryNames;
 import io.lockstep.wire.posix.InodeFlags;
 import io.lockstep.wire.posix.Inodes;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -124,7 +126,7 @@ final class WriteBehind {
     if (parent == null || !contents.tryCreateBehind(AccountIds.ofNew(asked.getCaller(), parent))) {
       return false;
     }
-    maybeAsk(asked.getParent(), true);
+    maybeAsk(asked.getParent(), true, List.of());
     return true;
   }
 
@@ -201,7 +203,7 @@ final class WriteBehind {
     return LeaseGrant.getDefaultInstance();
   }
 
-  /** Removes the only name of a file, or an empty directory. */
+  /** Removes a name of a file, or an empty directory. */
   boolean tryRemove(RemoveEntry asked) throws Outcome {
     Attributes seen = removable(asked);
     if (!begin(seen == null ? 0 : seen.getInode()) || seen == null) {
@@ -214,10 +216,8 @@ final class WriteBehind {
     List<Long> directories =
         asked.getDirectory()
             ? List.of(asked.getParent(), seen.getInode())
-            : List.of(asked.getParent());
-    for (long directory : directories) {
-      maybeAsk(directory, false);
-    }
+            : places(asked.getParent(), seen);
+    askForAll(directories);
     long ticket = queue.ticket();
     NameChanges.Execution removal =
         pending -> queueRemoval(ticket, pending, asked, seen, directories);
@@ -241,6 +241,7 @@ final class WriteBehind {
         parent != null
             && removed != null
             && removed.getInode() == seen.getInode()
+            && directories.containsAll(removed.getParentsList())
             && InodeFlags.of(parent).allowRemoval(InodeFlags.of(removed));
     ApplyChanges.Change.Builder change = change().setRemoveEntry(asked);
     ChangeQueue.Queued queued = tryAdd(ticket, pending, known, directories, change);
@@ -249,12 +250,14 @@ final class WriteBehind {
     }
     NamesGrant grant = counted(parent, removed.getType(), -1, change).build();
     RemoveEntryReply.Builder gone =
-        RemoveEntryReply.newBuilder().setAttributes(removed.toBuilder().setNlink(0));
+        RemoveEntryReply.newBuilder()
+            .setAttributes(
+                removed.toBuilder().setNlink(asked.getDirectory() ? 0 : removed.getNlink() - 1));
     return new NameChanges.Result(
         Reply.newBuilder().setRemoveEntry(gone).setNames(grant).build(), queued);
   }
 
-  /** What has the name, if it is known that it can be removed. The cache has no hard links. */
+  /** What has the name, if it is known that it can be removed. */
   private @Nullable Attributes removable(RemoveEntry asked) {
     NameCache.Found found = names.lookup(asked.getParent(), asked.getName());
     Attributes inode = found == null ? null : found.attributes();
@@ -276,24 +279,27 @@ final class WriteBehind {
   /** Queues a change of this inode. Returns the attributes after it, or null. */
   @Nullable Attributes tryUpdate(long inode, Request.Builder request, Update update)
       throws Outcome {
-    long directory =
-        begin(inode) && names.attributes(inode) != null ? names.cache().covering(inode) : 0;
+    Attributes seen = begin(inode) ? names.attributes(inode) : null;
+    long directory = seen == null ? 0 : names.cache().covering(inode);
     if (directory == 0) {
       return null;
     }
-    maybeAsk(directory, false);
+    List<Long> directories = places(directory, seen);
+    askForAll(directories);
     long ticket = queue.ticket();
     Reply reply =
-        queue.holds(directory)
-            ? answer(request, pending -> queueUpdate(ticket, pending, inode, update, directory))
+        directories.stream().allMatch(queue::holds)
+            ? answer(request, pending -> queueUpdate(ticket, pending, inode, update, directories))
             : null;
     return reply == null ? null : reply.getAttributes().getAttributes();
   }
 
   private NameChanges.@Nullable Result queueUpdate(
-      long ticket, PendingMutation pending, long inode, Update update, long directory) {
+      long ticket, PendingMutation pending, long inode, Update update, List<Long> directories) {
     Attributes before = names.attributes(inode);
-    if (before == null || names.cache().covering(inode) != directory) {
+    if (before == null
+        || names.cache().covering(inode) != directories.getFirst()
+        || !directories.containsAll(before.getParentsList())) {
       return null;
     }
     ApplyChanges.Change.Builder change = change();
@@ -307,7 +313,7 @@ final class WriteBehind {
     }
     Attributes.Builder after = before.toBuilder();
     boolean known = update.tryApply(after, change, timeOf(change));
-    ChangeQueue.Queued queued = tryAdd(ticket, pending, known, List.of(directory), change);
+    ChangeQueue.Queued queued = tryAdd(ticket, pending, known, directories, change);
     if (queued == null) {
       return null;
     }
@@ -352,7 +358,7 @@ final class WriteBehind {
       boolean known,
       List<Long> directories,
       ApplyChanges.Change.Builder change) {
-    boolean alone = names.cache().isAlone(pending, directories.getFirst());
+    boolean alone = directories.stream().allMatch(each -> names.cache().isAlone(pending, each));
     ChangeQueue.Queued[] queued = {null};
     BooleanSupplier add =
         () -> {
@@ -381,7 +387,24 @@ final class WriteBehind {
 
   // ---- delegations
 
-  private void maybeAsk(long directory, boolean creates) throws Outcome {
+  /** The directories that a change of this inode needs: the given one, and all with its names. */
+  private static List<Long> places(long first, Attributes inode) {
+    return Stream.concat(Stream.of(first), inode.getParentsList().stream()).distinct().toList();
+  }
+
+  private void askForAll(List<Long> directories) throws Outcome {
+    for (long directory : directories) {
+      maybeAsk(directory, false, directories);
+      if (!queue.holds(directory)) {
+        return;
+      }
+    }
+  }
+
+  /**
+   * @param needed all directories of a change that creates nothing
+   */
+  private void maybeAsk(long directory, boolean creates, List<Long> needed) throws Outcome {
     long id = queue.tryAsk(directory, creates);
     if (id == 0) {
       return;
@@ -393,7 +416,7 @@ final class WriteBehind {
     DelegateReply reply;
     try {
       Delegate.Builder delegate = Delegate.newBuilder().setDirectory(directory).setId(id);
-      delegate.addAllAlso(creates ? List.of() : removedNext(directory));
+      delegate.addAllAlso(creates ? List.of() : changedNext(directory, needed));
       reply = master.mutate(Request.newBuilder().setDelegate(delegate)).getDelegate();
     } catch (Outcome e) {
       queue.onRefused(directory);
@@ -416,15 +439,23 @@ final class WriteBehind {
     queue.onGranted(Delegation.newBuilder().setDirectory(directory).setId(id).build(), reply);
   }
 
+  /** The further directories that this change needs, and those that the next ones probably do. */
+  private List<Long> changedNext(long directory, List<Long> needed) {
+    return Stream.of(needed, names.cache().sharingFiles(needed.getFirst()), removedNext(directory))
+        .flatMap(Collection::stream)
+        .filter(other -> other != directory && !queue.holds(other))
+        .distinct()
+        .limit(Limits.DELEGATE_ALSO_MAX)
+        .toList();
+  }
+
   /**
    * The directories that will probably be emptied after this one. A program that has removed one
    * subtree, and goes on in another below the same parent, usually removes them all.
    */
   private List<Long> removedNext(long directory) {
     List<Long> below = names.cache().below(queue.shrinking(), Limits.DELEGATE_ALSO_MAX);
-    return below.contains(directory)
-        ? below.stream().filter(other -> other != directory).toList()
-        : List.of();
+    return below.contains(directory) ? below : List.of();
   }
 
   // ---- close, fsync and losses

@@ -165,6 +165,26 @@ class NameCacheTest {
   }
 
   @Test
+  void mutantThatKeepsALinkedFileWithoutItsParentsIsCaught() {
+    Patch.of(LeasedNames.class, "attributes.getNlink() != 1", "false")
+        .assertCaughtBy(() -> new NameCacheTest().attributesOfLinkedAndOfForeignFilesAreNotKept());
+  }
+
+  @Test
+  void linkedFileIsKeptUntilAnyChangeHasAnUnknownOutcome() {
+    Attributes linked = file(FILE, 1).toBuilder().setNlink(2).addParents(D).addParents(E).build();
+    walked(D, X, linked);
+    assertThat(looked(D, X)).isEqualTo(linked);
+    cache.onUnknown(cache.change(false, E));
+    assertThat(cache.lookup(D, X)).isNull();
+    walked(D, X, linked);
+    assertThat(cache.lookup(D, X)).as("it may be executed yet").isNull();
+    cache.clear(true);
+    walked(D, X, linked);
+    assertThat(looked(D, X)).isEqualTo(linked);
+  }
+
+  @Test
   void wholeListingKnowsWhatIsNotThere() {
     PendingLookup first = cache.ask(D, true, false);
     LeasedNames.Listing listing = cache.onListed(first, null, 0, page(false, file(1, 7)), ASKED);

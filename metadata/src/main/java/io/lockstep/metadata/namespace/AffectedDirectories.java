@@ -13,10 +13,9 @@ import java.util.Set;
 
 /**
  * Finds the directories whose leases a mutation concerns (P14): those whose entries or own
- * attributes it changed, and the one whose lease covers the attributes of a changed file.
+ * attributes it changed, and those whose leases cover the attributes of a changed file.
  *
- * <p>No directory covers the attributes of a file with several links, so changing them concerns
- * none. The exception is the step from one link to two.
+ * <p>Each directory with a name of a file covers it, unless the file has too many names.
  *
  * <p>Confined to one mutation that was executed.
  */
@@ -39,7 +38,7 @@ final class AffectedDirectories {
     return touched.directories;
   }
 
-  /** The directory whose lease covers the attributes of this inode; empty if none does. */
+  /** The directories whose leases cover the attributes of this inode. */
   static Set<Long> covering(KvReader state, long inode) {
     AffectedDirectories touched = new AffectedDirectories(state);
     touched.attributes(touched.rows.inode(inode));
@@ -55,7 +54,7 @@ final class AffectedDirectories {
       }
       case REMOVE_ENTRY -> {
         directories.add(mutation.getRemoveEntry().getParent());
-        directory(reply.getRemoveEntry().getAttributes());
+        renamed(reply.getRemoveEntry().getAttributes(), 1);
       }
       case RENAME_ENTRY -> rename(mutation.getRenameEntry(), reply.getRenameEntry());
       case LINK_INODE -> link(mutation.getLinkInode(), reply.getAttributes().getAttributes());
@@ -73,22 +72,28 @@ final class AffectedDirectories {
   private void rename(RenameEntry asked, RenameEntryReply reply) {
     directories.add(asked.getParent());
     directories.add(asked.getNewParent());
-    directory(reply.getMoved());
+    renamed(reply.getMoved(), 0);
     if (reply.hasReplaced()) {
-      directory(reply.getReplaced());
+      boolean stays =
+          asked.getExchange() || reply.getReplaced().getInode() == reply.getMoved().getInode();
+      renamed(reply.getReplaced(), stays ? 0 : 1);
     }
   }
 
   private void link(LinkInode asked, Attributes linked) {
     directories.add(asked.getNewParent());
-    if (linked.getNlink() == 2) {
+    if (rows.isCovered(linked.getNlink() - 1)) {
       directories.addAll(rows.parents(linked.getInode()));
     }
   }
 
-  private void directory(Attributes attributes) {
-    if (attributes.getType() == FileType.DIRECTORY) {
-      directories.add(attributes.getInode());
+  /** The inode has these attributes after one of its names was moved, or so many were removed. */
+  private void renamed(Attributes after, int removed) {
+    int namesBefore = after.getNlink() + removed;
+    if (after.getType() == FileType.DIRECTORY) {
+      directories.add(after.getInode());
+    } else if (namesBefore > 1 && rows.isCovered(namesBefore)) {
+      directories.addAll(rows.parents(after.getInode()));
     }
   }
 
@@ -99,7 +104,7 @@ final class AffectedDirectories {
     Inode inode = rows.fileOf(changed);
     if (inode.isDirectory()) {
       directories.add(inode.id());
-    } else if (inode.nlink() == 1) {
+    } else if (rows.isCovered(inode.nlink())) {
       directories.addAll(rows.parents(inode.id()));
     }
   }

@@ -237,7 +237,7 @@ public final class Namespace {
     return Touched.by(before, mutation);
   }
 
-  /** The directory whose lease covers the attributes of this inode; empty if none does. */
+  /** The directories whose leases cover the attributes of this inode. */
   public Set<Long> covering(KvReader state, long inode) {
     return AffectedDirectories.covering(state, inode);
   }

@@ -8,12 +8,16 @@ import io.lockstep.metadata.kv.StoredLevel;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 
 /** Reads the rows of {@link KeyLayout}. Confined to one query or mutation. */
 final class Rows {
   /** Of a longer path only the end is returned. This limit also ends the walk up a broken tree. */
   private static final int PATH_BYTES_SHOWN_MAX = 64 << 10;
+
+  /** Bounds the rows that one change or answer reads, and the directories that it recalls. */
+  private static final int COVERED_NAMES_MAX = 64;
 
   private static final long FIRST_INODE = 1;
   private static final ByteString SLASH = ByteString.copyFromUtf8("/");
@@ -36,11 +40,17 @@ final class Rows {
     return value == null ? null : Inode.decode(value);
   }
 
-  int level() {
+  private int level() {
     if (level == 0) {
       level = StoredLevel.of(state);
     }
     return level;
+  }
+
+  /** Whether the leases on its directories cover a file with so many names (P14). */
+  boolean isCovered(int names) {
+    return names == 1
+        || (names > 1 && names <= COVERED_NAMES_MAX && level() >= FeatureLevel.SEVENTH);
   }
 
   /** The attributes for a mount, with all else that a lease on a directory covers (P14). */
@@ -50,6 +60,9 @@ final class Rows {
     }
     Attributes.Builder shown = inode.attributes().toBuilder();
     Inodes.describe(shown, inode.xattrBytes(), inode.symlinkTarget());
+    if (!inode.isDirectory() && inode.nlink() > 1 && isCovered(inode.nlink())) {
+      shown.addAllParents(new LinkedHashSet<>(parents(inode.id())));
+    }
     return shown.build();
   }
 

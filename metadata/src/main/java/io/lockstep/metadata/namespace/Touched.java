@@ -23,14 +23,14 @@ public record Touched(Set<Long> directories, long removed) {
       case REMOVE_ENTRY -> {
         long parent = mutation.getRemoveEntry().getParent();
         directories.add(parent);
-        removed = directoryAt(rows, parent, mutation.getRemoveEntry().getName());
+        removed = addEntry(rows, parent, mutation.getRemoveEntry().getName(), directories);
       }
       case RENAME_ENTRY -> {
         RenameEntry rename = mutation.getRenameEntry();
         directories.add(rename.getParent());
         directories.add(rename.getNewParent());
-        directories.add(directoryAt(rows, rename.getParent(), rename.getName()));
-        removed = directoryAt(rows, rename.getNewParent(), rename.getNewName());
+        addEntry(rows, rename.getParent(), rename.getName(), directories);
+        removed = addEntry(rows, rename.getNewParent(), rename.getNewName(), directories);
       }
       case LINK_INODE -> {
         directories.add(mutation.getLinkInode().getNewParent());
@@ -55,14 +55,26 @@ public record Touched(Set<Long> directories, long removed) {
         // Sizes and times of a file belong to the holder of its lease.
       }
     }
-    directories.add(removed);
     directories.remove(0L);
     return new Touched(directories, removed);
   }
 
-  /** The directory that has this name; 0 = none. */
-  private static long directoryAt(Rows rows, long parent, ByteString name) {
+  /**
+   * Adds the directories that cover what has this name. Returns that if it is a directory, or 0.
+   */
+  private static long addEntry(Rows rows, long parent, ByteString name, Set<Long> directories) {
     Dentry dentry = rows.dentry(parent, name);
-    return dentry != null && dentry.isDirectory() ? dentry.inode() : 0;
+    if (dentry == null) {
+      return 0;
+    }
+    if (dentry.isDirectory()) {
+      directories.add(dentry.inode());
+      return dentry.inode();
+    }
+    Inode file = rows.inode(dentry.inode());
+    if (file != null && file.nlink() > 1 && rows.isCovered(file.nlink())) {
+      directories.addAll(rows.parents(file.id()));
+    }
+    return 0;
   }
 }

@@ -67,7 +67,17 @@ final class Script {
       names.link(file, to);
       program.mount.fibers().sleep(chance.nextLong(LINK_NS_MAX));
       program.pause();
+      if (chance.nextBoolean()) {
+        names.chmod(file);
+        program.pause();
+      }
+      if (chance.nextInt(3) == 0) {
+        // The removal may then be written behind.
+        restamp();
+      }
       clear(to);
+      program.hurry();
+      program.lookup(from);
     }
   }
 

@@ -93,6 +93,41 @@ class EverydayStepsTest extends BehindCase {
         .isLessThan(0.3);
   }
 
+  @Test
+  void filesWithTwoNamesAreCachedAndRemovedBehind() {
+    long links = makeDirectory("links");
+    entriesForEach((name, inode) -> vfs.link(ROOT, inode, links, name));
+    pass(15);
+    entriesForEach(links, (_, _) -> {});
+    entriesForEach(links, (_, inode) -> assertThat(vfs.attributes(inode).getNlink()).isEqualTo(2));
+    assertThat(sent).isEmpty();
+    assertThat(entriesForEach(links, (name, _) -> vfs.unlink(ROOT, links, name))).isLessThan(0.3);
+  }
+
+  @Test
+  void removalThatIsWrittenBehindShowsUnderTheOtherName() {
+    long links = makeDirectory("links");
+    entriesForEach((name, inode) -> vfs.link(ROOT, inode, links, name));
+    pass(15);
+    run(second, () -> second.vfs().lookup(directory, name("file" + (FILES - 1))));
+    run(
+        first,
+        () -> {
+          for (int i = 0; i < FILES; i++) {
+            vfs.lookup(links, name("file" + i));
+            vfs.unlink(ROOT, links, name("file" + i));
+            if (i == FILES / 2) {
+              assertThat(vfs.lookup(directory, name("file" + i)).getNlink()).isOne();
+            }
+          }
+        });
+    run(
+        second,
+        () ->
+            assertThat(second.vfs().lookup(directory, name("file" + (FILES - 1))).getNlink())
+                .isOne());
+  }
+
   private long makeDirectory(String called) {
     long[] made = {0};
     run(

@@ -67,7 +67,7 @@ class UncoveredFilesTest extends ReadersCase {
   void mountThatKeepsTheFileIsCaught() {
     Patch.of("io.lockstep.fs.vfs.NameChanges", "uncover(request);", "")
         .assertCaughtBy(
-            () -> alone(test -> test.mountThatAwaitsItsOwnAnswerShowsTheChange(Move.LINK)));
+            () -> alone(test -> test.mountThatAwaitsItsOwnAnswerShowsTheChange(Move.RENAME)));
   }
 
   @Test
@@ -75,7 +75,7 @@ class UncoveredFilesTest extends ReadersCase {
   void changeThatOvertakesTheNoticeIsCaught() {
     Patch.of("io.lockstep.lockd.lease.NameLeases", "all.addAll(earlier.directories);", "")
         .assertCaughtBy(
-            () -> alone(test -> test.mountThatHasYetToGetTheNoticeShowsTheChange(Move.LINK)));
+            () -> alone(test -> test.mountThatHasYetToGetTheNoticeShowsTheChange(Move.RENAME)));
   }
 
   private static void alone(Consumer<UncoveredFilesTest> scene) {

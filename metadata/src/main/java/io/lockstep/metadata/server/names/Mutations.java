@@ -265,7 +265,7 @@ public final class Mutations {
 
   /**
    * Adds the directories of files that moved within one log entry. A change of a file's attributes
-   * concerns every directory in which the file had a name during the entry.
+   * or names concerns every directory in which the file had a name during the entry.
    */
   static void addMoves(LogEntry entry, List<Reply> replies, Map<Id, Set<Long>> found) {
     Map<Long, Set<Long>> moves = new HashMap<>();
@@ -279,10 +279,12 @@ public final class Mutations {
     for (int i = 0; i < replies.size() && !moves.isEmpty(); i++) {
       LogOperation operation = entry.getOperations(i);
       Set<Long> directories = found.get(new Id(operation.getSession(), operation.getSequence()));
-      Set<Long> places = moves.get(changed(operation.getMutation()));
-      if (directories != null && places != null) {
+      if (directories != null) {
         Set<Long> all = new LinkedHashSet<>(directories);
-        all.addAll(places);
+        all.addAll(moves.getOrDefault(changed(operation.getMutation()), Set.of()));
+        for (long file : moved(operation.getMutation(), replies.get(i))) {
+          all.addAll(moves.getOrDefault(file, Set.of()));
+        }
         found.put(new Id(operation.getSession(), operation.getSequence()), all);
       }
     }
@@ -319,7 +321,6 @@ public final class Mutations {
       case SET_ATTRIBUTES -> mutation.getSetAttributes().getInode();
       case SET_XATTR -> mutation.getSetXattr().getInode();
       case REMOVE_XATTR -> mutation.getRemoveXattr().getInode();
-      case LINK_INODE -> mutation.getLinkInode().getInode();
       default -> 0;
     };
   }
