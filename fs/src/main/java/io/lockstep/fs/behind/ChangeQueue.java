@@ -332,9 +332,11 @@ public final class ChangeQueue {
   @GuardedBy("lock")
   private Queued add(Batch batch, List<Long> directories, ApplyChanges.Change.Builder change) {
     CompletableFuture<Void> leased = new CompletableFuture<>();
-    directories.stream()
-        .filter(delegations::holds)
-        .forEach(each -> delegations.onUsed(each, nowNs()));
+    for (long directory : directories) {
+      if (delegations.holds(directory)) {
+        delegations.onUsed(directory, nowNs());
+      }
+    }
     if (change.hasCreateInode()) {
       change.setInode(delegations.takeInode());
     }
