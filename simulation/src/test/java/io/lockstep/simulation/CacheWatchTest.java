@@ -61,13 +61,6 @@ class CacheWatchTest {
             "io.lockstep.fs.vfs.WriteBehind",
             "made, 0, asked.getSymlinkTarget()",
             "made, 0, asked.getName()")),
-    XATTRS_BEHIND(
-        "xattr from (get|list)xattr",
-        Patch.of(
-                "io.lockstep.metadata.server.names.Queries",
-                "namespace.covering(state, request.getGetXattr().getInode())",
-                "Set.of()")
-            .and("namespace.covering(state, request.getListXattr().getInode())", "Set.of()")),
     TIMES_BEHIND(
         "[am]time from",
         Patch.of(

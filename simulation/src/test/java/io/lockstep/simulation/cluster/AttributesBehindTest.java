@@ -10,13 +10,14 @@ import io.lockstep.wire.Convert;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Request.BodyCase;
 import io.lockstep.wire.message.Timestamp;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The report of a write overtakes the times that were written behind before it (P18). */
-class TimesBehindTest extends BehindCase {
+/** Writes and reads overtake times and extended attributes that are written behind (P18). */
+class AttributesBehindTest extends BehindCase {
   private static final Timestamp CHOSEN = Convert.timestamp(7);
 
   private long file;
@@ -58,16 +59,40 @@ class TimesBehindTest extends BehindCase {
   }
 
   @Test
+  void otherMountReadsAQueuedExtendedAttribute() {
+    start(BehindRules.PRODUCTION);
+    run(
+        first,
+        () -> first.vfs().setXattr(ROOT, directory, name("user.a"), name("b"), false, false));
+    assertThat(sent).doesNotContainKey(BodyCase.SET_XATTR);
+    run(
+        second,
+        () -> assertThat(second.vfs().getXattr(directory, name("user.a"))).isEqualTo(name("b")));
+  }
+
+  @Test
+  @Tag("long")
+  void readThatPassesTheDelegationIsCaught() {
+    Patch.of(
+            "io.lockstep.metadata.server.names.Queries",
+            "namespace.covering(state, request.getGetXattr().getInode())",
+            "Set.of()")
+        .assertCaughtBy(() -> alone(AttributesBehindTest::otherMountReadsAQueuedExtendedAttribute));
+  }
+
+  private static void alone(Consumer<AttributesBehindTest> scene) {
+    AttributesBehindTest test = new AttributesBehindTest();
+    try {
+      scene.accept(test);
+    } finally {
+      test.close();
+    }
+  }
+
+  @Test
   @Tag("long")
   void timesThatReplaceThoseOfALaterWriteAreCaught() {
     Patch.of("io.lockstep.metadata.namespace.Inode", "known.isOlderThan(sizeToken())", "false")
-        .assertCaughtBy(() -> {
-          TimesBehindTest test = new TimesBehindTest();
-          try {
-            test.laterWriteKeepsItsTime(false);
-          } finally {
-            test.close();
-          }
-        });
+        .assertCaughtBy(() -> alone(test -> test.laterWriteKeepsItsTime(false)));
   }
 }
