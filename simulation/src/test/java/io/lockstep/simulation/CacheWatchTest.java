@@ -126,6 +126,7 @@ class CacheWatchTest {
     long first =
         switch (mutant) {
           case BYTES, KERNEL_PAGES -> 64;
+          case OTHER_NAME -> 146;
           default -> 1;
         };
     HEALTHY
