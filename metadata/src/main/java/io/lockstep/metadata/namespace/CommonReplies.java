@@ -2,6 +2,7 @@ package io.lockstep.metadata.namespace;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.AttributesReply;
 import io.lockstep.wire.message.Reply;
 
@@ -18,9 +19,9 @@ final class CommonReplies {
     return Replies.failure(code, message);
   }
 
-  static Reply attributes(Rows rows, Inode inode) {
+  static Reply attributes(Attributes shown) {
     return Reply.newBuilder()
-        .setAttributes(AttributesReply.newBuilder().setAttributes(rows.shown(inode)))
+        .setAttributes(AttributesReply.newBuilder().setAttributes(shown))
         .build();
   }
 

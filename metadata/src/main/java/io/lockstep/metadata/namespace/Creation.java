@@ -105,7 +105,7 @@ final class Creation {
     }
     inode.setNlink(inode.nlink() + 1);
     inode.changedAt(change.now());
-    return CommonReplies.attributes(change.rows(), inode);
+    return CommonReplies.attributes(change.rows().shown(inode));
   }
 
   private static ErrorCode checkTarget(CreateInode asked) {

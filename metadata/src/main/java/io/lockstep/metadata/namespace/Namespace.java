@@ -140,7 +140,7 @@ public final class Namespace {
       new SegmentTruncation(change, inode).cut();
     }
     return code.isOk()
-        ? CommonReplies.attributes(change.rows(), inode)
+        ? CommonReplies.attributes(change.rows().shown(inode))
         : CommonReplies.refused(code);
   }
 

@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.metadata.kv.Keys;
 import io.lockstep.metadata.kv.KvReader;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.DirectoryEntry;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.FindPaths;
@@ -46,7 +47,11 @@ final class NamespaceQueries {
     Inode inode = rows.inode(asked.getInode());
     return inode == null || inode.isSegment()
         ? CommonReplies.refused(ErrorCode.NOT_FOUND)
-        : CommonReplies.attributes(rows, inode);
+        : CommonReplies.attributes(shown(inode));
+  }
+
+  private Attributes shown(Inode inode) {
+    return state instanceof SnapshotView ? inode.attributes() : rows.shown(inode);
   }
 
   Reply readLink(ReadLink asked) {
@@ -81,7 +86,7 @@ final class NamespaceQueries {
         code = here == null ? ErrorCode.NOT_FOUND : ErrorCode.OK;
       }
       if (code.isOk()) {
-        found.addFound(rows.shown(here));
+        found.addFound(shown(here));
       }
     }
     Reply reply = Reply.newBuilder().setCode(code.number()).setWalk(found).build();
@@ -148,7 +153,7 @@ final class NamespaceQueries {
     if (withAttributes) {
       Inode inode = rows.inode(dentry.inode());
       entry
-          .setAttributes(rows.shown(inode))
+          .setAttributes(shown(inode))
           .setLacksXattrs(state instanceof SnapshotView && inode.xattrBytes() == 0);
     }
     return entry.build();

@@ -55,7 +55,7 @@ final class Rows {
 
   /** The attributes for a mount, with all else that a lease on a directory covers (P14). */
   Attributes shown(Inode inode) {
-    if (state instanceof SnapshotView || level() < FeatureLevel.SEVENTH) {
+    if (level() < FeatureLevel.SEVENTH) {
       return inode.attributes();
     }
     Attributes.Builder shown = inode.attributes().toBuilder();

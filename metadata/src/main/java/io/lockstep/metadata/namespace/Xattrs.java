@@ -73,7 +73,7 @@ final class Xattrs {
       inode.change().setSecurityXattrs(true);
     }
     inode.changedAt(change.now());
-    return CommonReplies.attributes(change.rows(), inode);
+    return CommonReplies.attributes(change.rows().shown(inode));
   }
 
   /** See {@link Namespace#xattrGrowth}. */
@@ -132,6 +132,6 @@ final class Xattrs {
     change.transaction().delete(key);
     inode.addXattrBytes(-name.size() - 1, -name.size() - 1 - old.length);
     inode.changedAt(change.now());
-    return CommonReplies.attributes(change.rows(), inode);
+    return CommonReplies.attributes(change.rows().shown(inode));
   }
 }

@@ -16,8 +16,6 @@ import java.util.Random;
  * The calls of a program that change names, modes and extended attributes. Confined to its fiber.
  */
 final class NameCalls {
-  /** Any type of inode may have it. */
-  static final ByteString XATTR = ByteString.copyFromUtf8("trusted.x");
 
   private static final int LONG_TARGET_BYTES = 300;
 
@@ -70,8 +68,8 @@ final class NameCalls {
     ByteString value = ByteString.copyFromUtf8(Integer.toString(chance.nextInt(10_000)));
     Program.Call call =
         removes
-            ? () -> vfs.removeXattr(ROOT, node.inode, XATTR)
-            : () -> vfs.setXattr(ROOT, node.inode, XATTR, value, create, replace);
+            ? () -> vfs.removeXattr(ROOT, node.inode, Node.XATTR)
+            : () -> vfs.setXattr(ROOT, node.inode, Node.XATTR, value, create, replace);
     ModelledCall change =
         new ModelledCall(program, (removes ? "remove" : "set") + " the xattr of " + node);
     if (present ? create : removes || replace) {

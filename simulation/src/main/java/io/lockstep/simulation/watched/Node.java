@@ -21,13 +21,16 @@ final class Node {
     }
   }
 
+  /** Any type of inode may have it. */
+  static final ByteString XATTR = ByteString.copyFromUtf8("trusted.x");
+
   final String label;
   final boolean isDirectory;
 
   /** Empty unless it is a symbolic link. */
   final ByteString target;
 
-  /** The value of {@link NameCalls#XATTR}. */
+  /** The value of {@link #XATTR}. */
   final Timeline<Optional<ByteString>> xattr = new Timeline<>(Optional.empty());
 
   final Timeline<Content> content = new Timeline<>(Content.EMPTY);

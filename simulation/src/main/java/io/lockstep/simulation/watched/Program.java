@@ -104,8 +104,7 @@ final class Program {
       witness("readlink").target(node, vfs.readLink(node.inode));
     }
     if (chance.nextBoolean()) {
-      witness("listxattr")
-          .xattrListed(node, vfs.listXattr(ROOT, node.inode).contains(NameCalls.XATTR));
+      witness("listxattr").xattrListed(node, vfs.listXattr(ROOT, node.inode).contains(Node.XATTR));
     } else {
       witness("getxattr").xattr(node, xattr(node));
     }
@@ -113,7 +112,7 @@ final class Program {
 
   private Optional<ByteString> xattr(Node node) throws Outcome {
     try {
-      return Optional.of(vfs.getXattr(node.inode, NameCalls.XATTR));
+      return Optional.of(vfs.getXattr(node.inode, Node.XATTR));
     } catch (Outcome e) {
       if (e.code() != ErrorCode.NO_ATTRIBUTE) {
         throw e;
