@@ -152,16 +152,13 @@ public final class Members {
   /** The way of one call. {@code onEnded} must get the reply to its last try. */
   record Route(SetView view, int member, int lane, Consumer<Reply> onEnded) {}
 
-  /**
-   * Chooses the lane of a call that carries so many bytes, in either direction. A small read may
-   * fetch a chunk of exactly {@link Transfers#BYTES_MIN}, and must still pass the streams.
-   */
+  /** Chooses the lane of a call that carries so many bytes, in either direction. */
   Route route(SetView view, int member, Request request, int bytes) {
     LaneTable lanes = readsAt(view, member).lanes();
     LaneTable.Ticket ticket =
         lanes.enter(
             changedInode(request),
-            bytes > Transfers.BYTES_MIN && (!isNear(view, member) || isBusy(view, member)),
+            bytes >= Transfers.BYTES_MIN && (!isNear(view, member) || isBusy(view, member)),
             lane -> {
               Peer peer = peer(view, member);
               return peer != null && peer.lane(lane).tryOpen();
@@ -355,11 +352,15 @@ public final class Members {
   /**
    * As {@link #read}, for a caller that waits for {@code answered} next. A lone reader of small
    * pieces receives its answer itself (P49), so this may block for up to {@code timeoutNs}.
+   *
+   * @param wantedBytes what the program has asked for. That chooses the lane, so the chunk around a
+   *     small read passes streams (P11).
    */
   public void readAwaited(
       SetView view,
       int member,
       Request request,
+      int wantedBytes,
       Future<?> answered,
       long timeoutNs,
       BiConsumer<Reply, Payload> onReply) {
@@ -371,7 +372,7 @@ public final class Members {
           read(new Route(view, member, Lanes.LENT, _ -> {}), request, onReply);
         };
     if (peer == null || !peer.tryServeHere(lent, answered, timeoutNs)) {
-      read(view, member, request, onReply);
+      read(route(view, member, request, wantedBytes), request, onReply);
     }
   }
 

@@ -184,7 +184,7 @@ final class QuickRead {
     // Not positive if a part of the chunk is buffered.
     int chunkBytes = source.buffer().unbuffered(key.offset(), ChunkCache.CHUNK_BYTES);
     if (count > SMALL_BYTES_MAX || count == chunkBytes || inChunk + count > chunkBytes) {
-      return ask(begun, offset, count);
+      return ask(begun, offset, count, count);
     }
     ChunkCache.Chunk kept = source.chunks().get(key);
     if (!isCurrent(kept, begun, version)) {
@@ -194,12 +194,12 @@ final class QuickRead {
     byte[] bytes = kept.bytes;
     int reads = kept.reads.incrementAndGet();
     if (bytes == null && reads < source.chunks().missesToFetch(source.buffer().size())) {
-      return ask(begun, offset, count);
+      return ask(begun, offset, count, count);
     }
     if (bytes != null && inChunk + count <= bytes.length) {
       session.counters().add(Counters.Phase.READS_FROM_CHUNKS);
     } else {
-      bytes = fetch(begun, key.offset(), chunkBytes);
+      bytes = fetch(begun, key.offset(), chunkBytes, count);
       if (bytes == null) {
         return null;
       }
@@ -208,8 +208,9 @@ final class QuickRead {
     return Payload.of(ByteBuffer.wrap(bytes, inChunk, count));
   }
 
-  private byte @Nullable [] fetch(FileLease.ReadGrant begun, long offset, int count) {
-    Payload payload = ask(begun, offset, count);
+  private byte @Nullable [] fetch(
+      FileLease.ReadGrant begun, long offset, int count, int wantedBytes) {
+    Payload payload = ask(begun, offset, count, wantedBytes);
     if (payload == null) {
       return null;
     }
@@ -224,7 +225,7 @@ final class QuickRead {
   }
 
   /** The bytes that one member has of the range, or null. */
-  private Payload ask(FileLease.ReadGrant begun, long offset, int count) {
+  private Payload ask(FileLease.ReadGrant begun, long offset, int count, int wantedBytes) {
     FileId file = source.lease().file();
     SetView view = source.members().configs().view(file.set());
     ReadObject body =
@@ -251,6 +252,7 @@ final class QuickRead {
             view,
             member.id(),
             Request.newBuilder().setReadObject(body).build(),
+            wantedBytes,
             future,
             PATIENCE_NS,
             (reply, payload) -> {

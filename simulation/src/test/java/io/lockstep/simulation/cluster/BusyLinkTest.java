@@ -138,7 +138,7 @@ class BusyLinkTest extends ReadersCase {
   @Test
   void chunkThatQueuesBehindStreamsIsNoticed() {
     assertBreaks(
-        Patch.of(MEMBERS, "bytes > Transfers.BYTES_MIN", "bytes >= Transfers.BYTES_MIN"),
+        Patch.of(MEMBERS, "request, wantedBytes)", "request, request.getReadObject().getLength())"),
         BusyLinkTest::new,
         test -> test.smallCallsPass(BodyCase.STAGE_BYTES, 16));
   }
