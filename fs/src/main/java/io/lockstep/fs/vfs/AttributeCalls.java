@@ -46,7 +46,9 @@ final class AttributeCalls {
    */
   Attributes set(Caller caller, long inode, long handle, AttributeChange change) throws Outcome {
     Attributes after = change(caller, inode, handle, change);
-    holder.onAttributesSet(after);
+    if (change.setsOwner()) {
+      holder.onAttributesSet(after);
+    }
     return after;
   }
 

@@ -162,4 +162,8 @@ public final class AttributeChange {
     }
     return set;
   }
+
+  boolean setsOwner() {
+    return uid != null || gid != null;
+  }
 }

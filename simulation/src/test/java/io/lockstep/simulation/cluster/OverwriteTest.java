@@ -71,17 +71,17 @@ class OverwriteTest extends SharingCase {
   }
 
   @Test
-  void settlingFindsSizeAndTimeOfADeadMountWhateverTheMembersClocksSay() {
+  void settlingFindsTheTimeOfADeadMountsOverwriteWhateverTheMembersClocksSay() {
     try (SizeCase it = new SizeCase(1, 3, Variants.production())) {
       it.setMemberClocksBack();
       it.first.run(file -> file.append("longer").fsync());
       it.pass(1.5);
       Attributes before = it.first.stat();
-      it.first.run(file -> file.truncate(4));
+      it.first.run(file -> file.truncate(4).append("ER").fsync());
       it.first.mount.host().crash();
       it.pass(15);
 
-      assertThat(it.second.content()).isEqualTo("long");
+      assertThat(it.second.content()).isEqualTo("longER");
       assertThat(Convert.nanos(it.second.stat().getMtime()))
           .isGreaterThan(Convert.nanos(before.getMtime()));
     }
@@ -231,8 +231,8 @@ class OverwriteTest extends SharingCase {
             Patch.of(SETS + "ObjectSettling", "state.getTruncated()", "false"),
             OverwriteTest::overwriteThatSuddenlyFullDisksRefuseIsUndoneOnTheThird),
         new Mutant(
-            Patch.of(SETS + "SettledTime", "Layouts.objectSize(known) != copy.getSize()", "false"),
-            OverwriteTest::settlingFindsSizeAndTimeOfADeadMountWhateverTheMembersClocksSay));
+            Patch.of(SETS + "SettledTime", "copy.getTruncated()", "false"),
+            OverwriteTest::settlingFindsTheTimeOfADeadMountsOverwriteWhateverTheMembersClocksSay));
   }
 
   @ParameterizedTest

@@ -175,6 +175,11 @@ final class SuspendedWritesScenes extends ReturnStage {
     fenceReport(work, () -> perform(work));
   }
 
+  /** A truncation waits for the master only if it changes more than the size. */
+  void changeIsFenced() {
+    fenceReport(Work.TRUNCATE, () -> change(new AttributeChange().size(1).mode(0600)));
+  }
+
   /** No call waits for the report, so only the untold time keeps the lease. */
   void backgroundReportIsFenced() {
     fenceReport(Work.CHOOSE_TIME, this::chooseTime);

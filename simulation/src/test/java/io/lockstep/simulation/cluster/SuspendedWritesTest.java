@@ -24,6 +24,7 @@ class SuspendedWritesTest {
     CHOSEN_TIME(it -> it.reportIsFenced(Work.CHOOSE_TIME)),
     UNSYNCED_TIME(SuspendedWritesScenes::backgroundReportIsFenced),
     TRUNCATION(it -> it.reportIsFenced(Work.TRUNCATE)),
+    LOGGED_TRUNCATION(it -> it.changeIsFenced()),
     PIECES(it -> it.interrupt(Work.ACROSS_PIECES, Outage.CUT_OFF, 0, false)),
     OLD_REQUEST(SuspendedWritesScenes::oldRequestMeetsANewLease),
     FOREIGN_WRITE(SuspendedWritesScenes::foreignWriteWins),
@@ -84,7 +85,7 @@ class SuspendedWritesTest {
               "replication.writes.Refresher",
               "&& !sent.paused.getAsBoolean()",
               ""),
-          Scene.TRUNCATION.catches(
+          Scene.LOGGED_TRUNCATION.catches(
               "fails a fenced change",
               "replication.writes.Refresher",
               "&& paused.getAsBoolean()",

@@ -43,6 +43,7 @@ public final class RepairState {
   private long rewritten;
 
   private Token truncatedUnder = Token.NONE;
+  private long truncatedInCycle;
 
   private long changedEpoch;
 
@@ -112,13 +113,14 @@ public final class RepairState {
   }
 
   /** A client has truncated the object. */
-  public void onTruncated(Token token) {
+  public void onTruncated(Token token, long cycle) {
     truncatedUnder = token;
+    truncatedInCycle = cycle;
   }
 
-  /** Whether the writer of this mark is known to have truncated the object. */
+  /** Whether the object is known to have been truncated under this very mark. */
   public boolean wasTruncatedUnder(@Nullable DirtyMark mark) {
-    return mark != null && mark.token().equals(truncatedUnder);
+    return mark != null && mark.names(truncatedUnder, truncatedInCycle);
   }
 
   public void setFinalSize(long size) {

@@ -32,6 +32,7 @@ final class SettledTime {
     }
     boolean missed =
         Convert.token(known.getSizeToken()).isOlderThan(writer)
+            || copy.getTruncated()
             || (!writer.equals(Token.NONE) && Layouts.objectSize(known) != copy.getSize());
     if (!missed) {
       return null;

@@ -180,7 +180,10 @@ public final class Changes {
         take(taken -> taken.truncate(request.getSize()));
         target.repair().setFinalSize(0);
         target.truncate(request.getSize());
-        target.repair().onTruncated(Convert.token(request.getContext().getToken()));
+        target
+            .repair()
+            .onTruncated(
+                Convert.token(request.getContext().getToken()), request.getContext().getCycle());
         // By the writer's size: this copy has another one if it heals, or if the request is
         // repeated.
         if (!request.getContext().hasSize()
