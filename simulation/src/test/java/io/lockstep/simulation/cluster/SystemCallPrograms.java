@@ -117,8 +117,10 @@ final class SystemCallPrograms {
   private void changeNames() throws Outcome {
     ByteString directory = name(newName());
     ByteString link = name(newName());
+    // A mount knows a short target without asking.
+    ByteString target = name("t".repeat(300));
     long inode = get(Kind.MKDIR, () -> vfs.makeDirectory(ROOT, root, directory, 0755)).getInode();
-    long symlink = get(Kind.SYMLINK, () -> vfs.symlink(ROOT, inode, link, link)).getInode();
+    long symlink = get(Kind.SYMLINK, () -> vfs.symlink(ROOT, inode, link, target)).getInode();
     run(Kind.READLINK, () -> vfs.readLink(symlink));
     run(Kind.RENAME, () -> vfs.rename(ROOT, inode, link, root, link));
     run(Kind.LINK, () -> vfs.link(ROOT, symlink, root, name(newName())));

@@ -60,7 +60,7 @@ record PosixPrograms(Path directory, Timer timer) {
 
   private void changeNames() throws Exception {
     call("mkdir", () -> C.mkdir(in("directory"), 0755));
-    call("symlink", () -> C.symlink(XATTR, in("directory/link")));
+    call("symlink", () -> C.symlink(Posix.path("t".repeat(300)), in("directory/link")));
     call("readlink", () -> C.readlink(in("directory/link"), new byte[BYTES], BYTES));
     call("rename", () -> C.rename(in("directory/link"), in("link")));
     call("link", () -> C.link(in("link"), in("second")));
