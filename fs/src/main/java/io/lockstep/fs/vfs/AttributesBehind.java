@@ -8,6 +8,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.calls.Contents;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FormerTimes;
@@ -78,20 +79,16 @@ record AttributesBehind(MasterCalls master, Contents contents, WriteBehind behin
     ByteString name = asked.getName();
     WriteBehind.Update update =
         (inode, change, now) -> {
-          int bytes = inode.getXattrBytes() + name.size() + 1 + asked.getValue().size();
-          if (!mayChange(inode, name, asked.getCaller()) || bytes > Limits.XATTR_LIST_BYTES_MAX) {
+          if (!mayChange(inode, name, asked.getCaller())
+              || !tryNoteFormer(inode, name, change)
+              || (change.hasFormerXattr() ? asked.getCreate() : asked.getReplace())) {
             return false;
           }
-          if ((asked.getCreate() && !readGives(inode, name, ErrorCode.NO_ATTRIBUTE))
-              || (asked.getReplace() && !readGives(inode, name, ErrorCode.OK))) {
-            return false;
-          }
-          // If the change is late, it must not replace what another mount has set meanwhile (P32).
-          change.setSetXattr(
-              asked.toBuilder().setCreate(asked.getCreate() || inode.getXattrBytes() == 0));
+          int bytes = bytesWithout(inode, name, change) + name.size() + 1 + asked.getValue().size();
+          change.setSetXattr(asked);
           inode.setSecurityXattrs(inode.getSecurityXattrs() || XattrRules.isSecurity(name));
           Inodes.changedAt(inode.setXattrBytes(bytes), now);
-          return true;
+          return bytes <= Limits.XATTR_LIST_BYTES_MAX;
         };
     return !contents.hasQuota()
         && behind.tryUpdate(asked.getInode(), Request.newBuilder().setSetXattr(asked), update)
@@ -102,14 +99,12 @@ record AttributesBehind(MasterCalls master, Contents contents, WriteBehind behin
     ByteString name = asked.getName();
     WriteBehind.Update update =
         (inode, change, now) -> {
-          Reply old = mayChange(inode, name, asked.getCaller()) ? read(inode, name) : null;
-          if (old == null || !Replies.isOk(old)) {
+          if (!mayChange(inode, name, asked.getCaller()) || !tryNoteFormer(inode, name, change)) {
             return false;
           }
           change.setRemoveXattr(asked);
-          int bytes = name.size() + 1 + old.getGetXattr().getValue().size();
-          Inodes.changedAt(inode.setXattrBytes(inode.getXattrBytes() - bytes), now);
-          return true;
+          Inodes.changedAt(inode.setXattrBytes(bytesWithout(inode, name, change)), now);
+          return change.hasFormerXattr();
         };
     return behind.tryUpdate(asked.getInode(), Request.newBuilder().setRemoveXattr(asked), update)
         != null;
@@ -122,8 +117,20 @@ record AttributesBehind(MasterCalls master, Contents contents, WriteBehind behin
         && XattrRules.checkMayChange(inode.build(), name, caller).isOk();
   }
 
-  private boolean readGives(Attributes.Builder inode, ByteString name, ErrorCode answer) {
-    return Replies.code(read(inode, name)) == answer;
+  /** If the change is late, it must not replace what another mount has set meanwhile (P32). */
+  private boolean tryNoteFormer(
+      Attributes.Builder inode, ByteString name, ApplyChanges.Change.Builder change) {
+    Reply former = read(inode, name);
+    if (Replies.isOk(former)) {
+      change.setFormerXattr(former.getGetXattr().getValue());
+    }
+    return Replies.isOk(former) || Replies.code(former) == ErrorCode.NO_ATTRIBUTE;
+  }
+
+  private static int bytesWithout(
+      Attributes.Builder inode, ByteString name, ApplyChanges.Change.Builder change) {
+    int former = change.hasFormerXattr() ? name.size() + 1 + change.getFormerXattr().size() : 0;
+    return inode.getXattrBytes() - former;
   }
 
   /** A question costs no log entry, and the delegation keeps its answer right. */

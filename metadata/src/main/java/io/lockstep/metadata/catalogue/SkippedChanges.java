@@ -11,7 +11,10 @@ import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateInode;
 import io.lockstep.wire.message.Delegation;
+import io.lockstep.wire.message.GetXattr;
 import io.lockstep.wire.message.RemoveEntry;
+import io.lockstep.wire.message.Reply;
+import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SessionRecord;
 import io.lockstep.wire.posix.Inodes;
 import java.util.HashSet;
@@ -25,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>the removal of a name that another mount has seen, and of the directories above it;
  *   <li>a creation that needs such a name, and each change of or in that dropped inode;
  *   <li>each removal after a dropped creation, which may have been the copy of the removed file;
- *   <li>from level 7 on, a change of attributes after another mount has set mode or owner, and
- *       whatever the changes of other mounts have made impossible.
+ *   <li>from level 7 on, a change of attributes after another mount has set mode, owner or that
+ *       extended attribute, and whatever the changes of other mounts have made impossible.
  * </ul>
  *
  * Confined to the execution of one batch.
@@ -60,8 +63,10 @@ final class SkippedChanges {
         switch (change.getBodyCase()) {
           case REMOVE_ENTRY -> tryKeep(change.getRemoveEntry());
           case CREATE_INODE -> tryDrop(change.getCreateInode(), change.getInode());
-          case SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR ->
-              dropped.contains(Inodes.changedBy(change)) || isOvertaken(change);
+          case SET_ATTRIBUTES -> isLost(change);
+          case SET_XATTR -> isLost(change) || hasNewValue(change, change.getSetXattr().getName());
+          case REMOVE_XATTR ->
+              isLost(change) || hasNewValue(change, change.getRemoveXattr().getName());
           case GIVE_BACK, CAUGHT_UP, BODY_NOT_SET -> false;
         };
     if (skips) {
@@ -78,6 +83,17 @@ final class SkippedChanges {
       reply.addSkipped(index);
     }
     return skips;
+  }
+
+  private boolean isLost(ApplyChanges.Change change) {
+    return dropped.contains(Inodes.changedBy(change)) || isOvertaken(change);
+  }
+
+  private boolean hasNewValue(ApplyChanges.Change change, ByteString name) {
+    GetXattr get = GetXattr.newBuilder().setInode(Inodes.changedBy(change)).setName(name).build();
+    Reply now = namespace.query(state, Request.newBuilder().setGetXattr(get).build());
+    return now.hasGetXattr() != change.hasFormerXattr()
+        || !now.getGetXattr().getValue().equals(change.getFormerXattr());
   }
 
   private boolean isOvertaken(ApplyChanges.Change change) {

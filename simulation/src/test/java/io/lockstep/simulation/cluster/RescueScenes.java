@@ -3,6 +3,7 @@ package io.lockstep.simulation.cluster;
 import static io.lockstep.wire.message.LockAction.UNLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Files;
@@ -21,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /**
  * A user's files are closed, and their mount is cut off before the cluster has them (P32, P58). The
@@ -30,6 +32,7 @@ final class RescueScenes extends ReturnStage {
   private static final Caller USER = Caller.newBuilder().setUid(1000).setGid(100).build();
   private static final Caller STRANGER = Caller.newBuilder().setUid(1001).setGid(100).build();
   private static final Timestamp MTIME = Timestamp.newBuilder().setSeconds(1234).build();
+  private static final ByteString XATTR = name("user.a");
   private static final String LARGE = "0123456789".repeat(100_000);
 
   private final long inbox;
@@ -70,6 +73,29 @@ final class RescueScenes extends ReturnStage {
     mend();
     assertThat(stat("inbox").getMode()).isEqualTo(0700);
     assertThat(read("inbox/file")).isEqualTo("bytes");
+    assertThat(succeeds(begin(away, () -> fsync(inbox)))).isFalse();
+  }
+
+  void lateChangesSpareNewerExtendedAttributes() {
+    long old = stat("inbox/old").getInode();
+    long calm = put(away, inbox, "calm", "calm");
+    List.of(inbox, old, calm).forEach(inode -> setXattr(away, inode, "first"));
+    pass(3);
+    hold();
+    run(
+        away,
+        () -> {
+          away.vfs().setXattr(ROOT, inbox, XATTR, name("late"), false, false);
+          away.vfs().setXattr(ROOT, calm, XATTR, name("late"), false, false);
+          away.vfs().removeXattr(ROOT, old, XATTR);
+          cut();
+        });
+    expire();
+    setXattr(other, old, "newer");
+    setXattr(other, inbox, "newer");
+    mend();
+    assertThat(Stream.of(old, calm, inbox).map(this::xattr))
+        .containsExactly("newer", "late", "newer");
     assertThat(succeeds(begin(away, () -> fsync(inbox)))).isFalse();
   }
 
@@ -190,7 +216,6 @@ final class RescueScenes extends ReturnStage {
     loseALock(() -> ignored = Request::hasLinkInode);
     expire();
     pass(70);
-    ignored = _ -> false;
     mend();
     assertRescued("inbox/file", "bytes");
     assertRescued("inbox/new/deeper/file", "deep");
@@ -253,6 +278,14 @@ final class RescueScenes extends ReturnStage {
   private boolean rename(long directory, String from, String to) throws Outcome {
     away.vfs().rename(USER, directory, name(from), directory, name(to));
     return true;
+  }
+
+  private void setXattr(MountNode mount, long inode, String value) {
+    run(mount, () -> mount.vfs().setXattr(ROOT, inode, XATTR, name(value), false, false));
+  }
+
+  private String xattr(long inode) {
+    return end(begin(other, () -> other.vfs().getXattr(inode, XATTR))).toStringUtf8();
   }
 
   private void chmod(MountNode mount, long inode, int mode) {

@@ -18,6 +18,7 @@ class RescueTest {
   enum Scene implements ScriptedScene {
     UNRELATED(RescueScenes::unrelatedChangesCostNothing),
     CHMOD(RescueScenes::lateChmodDoesNotReopenADirectory),
+    XATTRS(RescueScenes::lateChangesSpareNewerExtendedAttributes),
     REPLACED(RescueScenes::lateUnlinkSparesTheFileThatHasTakenItsName),
     TAKEN(RescueScenes::nameIsTaken),
     PARENT(RescueScenes::parentIsRemoved),
@@ -52,6 +53,11 @@ class RescueTest {
               "SkippedChanges.coversWriters(state)",
               "false"),
           Scene.CHMOD.catches("sets the mode again", SKIPPED, "|| isOvertaken(change)", ""),
+          Scene.XATTRS.catches(
+              "sets the value again",
+              SKIPPED,
+              "|| !now.getGetXattr().getValue().equals(change.getFormerXattr())",
+              ""),
           Scene.REPLACED.catches(
               "overlooks a rename",
               DELEGATIONS,
