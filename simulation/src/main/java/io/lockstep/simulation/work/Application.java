@@ -55,6 +55,9 @@ public final class Application {
   /** Whether a new name, or a change of attributes, may be lost until the next fsync (P18). */
   final boolean namesBehind;
 
+  /** Whether its truncations also set the mode, and so wait for the log (I15). */
+  final boolean logsTruncations;
+
   private final String name;
   private final Vfs vfs;
 
@@ -73,6 +76,7 @@ public final class Application {
     this.client = mount.host().name() + "#" + mount.run();
     this.chance = run.chance().stream(name);
     this.namesBehind = run.variants().hasNamesBehind();
+    this.logsTruncations = run.chance().oneIn("entries of truncations", 2);
   }
 
   String name() {

@@ -22,6 +22,8 @@ public final class ModelledFile {
     void run() throws Outcome;
   }
 
+  private static final int MODE = 0644;
+
   private final Application app;
   private final Files files;
   private final FileModel model;
@@ -72,7 +74,7 @@ public final class ModelledFile {
             Application.CALLER,
             app.root(),
             Application.bytes(model.name()),
-            0644,
+            MODE,
             new OpenMode(true, true, false, false, direct));
     inode = opened.attributes().getInode();
     handle = opened.handle();
@@ -128,7 +130,10 @@ public final class ModelledFile {
 
   public void truncate(int to) throws Outcome {
     begin(Kind.TRUNCATE, to, 0);
-    app.vfs().setAttributes(Application.CALLER, inode, handle, new AttributeChange().size(to));
+    AttributeChange change = new AttributeChange().size(to);
+    app.vfs()
+        .setAttributes(
+            Application.CALLER, inode, handle, app.logsTruncations ? change.mode(MODE) : change);
     model.onDone(to, Promise.ACCEPTED);
     size = to;
     note("truncated");
