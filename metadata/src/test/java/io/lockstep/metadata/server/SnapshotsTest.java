@@ -128,7 +128,8 @@ class SnapshotsTest {
                     .setParent(session.getRoot())
                     .setName(ByteString.copyFromUtf8("f")))
             .build());
-    assertThat(find(slot, "f").getWalk().getFound(0)).isEqualTo(file);
+    assertThat(find(slot, "f").getWalk().getFound(0))
+        .isEqualTo(file.toBuilder().clearXattrBytes().build());
     assertThat(Replies.code(find(slot, "later"))).isEqualTo(ErrorCode.NOT_FOUND);
     master.ok(delete("s"));
     assertThat(Replies.code(find(slot, "f"))).isEqualTo(ErrorCode.STALE_HANDLE);
