@@ -125,8 +125,11 @@ class CacheWatchTest {
   void watcherSeesEachKindOfWrongAnswer(Mutant mutant) {
     long first =
         switch (mutant) {
-          case BYTES, KERNEL_PAGES -> 64;
-          case OTHER_NAME -> 146;
+          case BYTES, TIMES -> 64;
+          case MODE -> 144;
+          case KERNEL_ATTRIBUTES -> 146;
+          case KERNEL_PAGES -> 446;
+          case OTHER_NAME -> 2142;
           default -> 1;
         };
     HEALTHY
