@@ -209,14 +209,14 @@ final class QuickRead {
   }
 
   private byte @Nullable [] fetch(
-      FileLease.ReadGrant begun, long offset, int count, int wantedBytes) {
-    Payload payload = ask(begun, offset, count, wantedBytes);
+      FileLease.ReadGrant begun, long offset, int chunkBytes, int count) {
+    Payload payload = ask(begun, offset, /* count= */ chunkBytes, /* wantedBytes= */ count);
     if (payload == null) {
       return null;
     }
     try {
-      byte[] bytes = new byte[count];
-      copy(payload, ByteBuffer.wrap(bytes), count);
+      byte[] bytes = new byte[chunkBytes];
+      copy(payload, ByteBuffer.wrap(bytes), chunkBytes);
       session.counters().add(Counters.Phase.CHUNKS_FETCHED);
       return bytes;
     } finally {
