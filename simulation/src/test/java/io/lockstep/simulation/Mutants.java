@@ -142,7 +142,7 @@ public final class Mutants {
               "P5",
               "lockd grants in the grace period",
               EnumSet.of(Fault.MASTER_KILL),
-              1,
+              2,
               Patch.of(
                   "io.lockstep.lockd.lease.LeaseTable",
                   "setGranting(next == TermPhase.SERVING)",
@@ -159,7 +159,7 @@ public final class Mutants {
               "leader",
               "a master that no longer leads answers",
               EnumSet.of(Fault.ELECTIONS),
-              3,
+              4,
               () -> Variants.production().withLog(AlwaysSure::new)),
           new Mutant(
               "P8",
@@ -171,13 +171,13 @@ public final class Mutants {
               "P12",
               "a recalled lease goes before what was written under it has arrived",
               EnumSet.of(Fault.DELAY),
-              3,
+              4,
               () -> Tamper.hurries("mount", r -> is(r, BodyCase.WRITE_OBJECT))),
           new Mutant(
               "P13",
               "a mount believes in its leases three times as long",
               EnumSet.of(Fault.CUT, Fault.PAUSE, Fault.CLOCKS),
-              26,
+              28,
               () -> Variants.production().withMountTimes(longLease())),
           new Mutant(
               "P14",
