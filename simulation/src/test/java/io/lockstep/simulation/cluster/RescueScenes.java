@@ -216,6 +216,7 @@ final class RescueScenes extends ReturnStage {
     loseALock(() -> ignored = Request::hasLinkInode);
     expire();
     pass(70);
+    ignored = _ -> false;
     mend();
     assertRescued("inbox/file", "bytes");
     assertRescued("inbox/new/deeper/file", "deep");
