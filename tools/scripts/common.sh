@@ -298,6 +298,7 @@ make_dist() {
     esac
   done
   unpack_native "$dist"
+  upgrade_bytecode "$dist"/lib/picocli-*.jar
   build_stamp >"$dist/lib/stamp"
   : >"$dist/complete"
   ln -sfn "$id" "$target/dist.new" && mv -T "$target/dist.new" "$target/dist"
@@ -310,8 +311,17 @@ is_in_dist() {
   local jar packaged there=("$1"/lib/*.jar)
   find_packaged
   [[ -e $1/complete ]] && ((${#packaged[@]} == ${#there[@]})) || return 1
-  for jar in "${packaged[@]}"; do cmp -s "$jar" "$1/lib/${jar##*/}" || return 1; done
+  for jar in "${packaged[@]}"; do
+    [[ -e $1/lib/${jar##*/} && ${jar##*/} != lockstep* ]] || cmp -s "$jar" "$1/lib/${jar##*/}" || return 1
+  done
 }
+
+# upgrade_bytecode JAR: makes a library of the product fit for the AOT caches. The jar may be a link to Maven's, so it is replaced.
+upgrade_bytecode() (
+  use_jdk
+  "$java" -XX:TieredStopAtLevel=1 -cp "${1%/*}/lockstep.jar" io.lockstep.tools.cli.BytecodeUpgrade "$1" "$1.new"
+  mv "$1.new" "$1"
+)
 
 # unpack_native PRODUCT [MACHINE]: libraries that would be unpacked into /tmp at each start, and stay there after a kill.
 unpack_native() {
