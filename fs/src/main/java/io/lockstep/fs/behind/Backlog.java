@@ -40,7 +40,13 @@ public final class Backlog {
     return switch (question.getBodyCase()) {
       case WALK -> concerns(batch, question.getWalk());
       case READ_DIRECTORY -> batch.directories.contains(question.getReadDirectory().getInode());
+      case READ_DIRECTORIES ->
+          question.getReadDirectories().getInodesList().stream()
+              .anyMatch(batch.directories::contains);
       case OPEN_INODE -> batch.inodes.contains(question.getOpenInode().getInode());
+      case OPEN_AHEAD ->
+          question.getOpenAhead().getFilesList().stream()
+              .anyMatch(file -> batch.inodes.contains(file.getInode()));
       case GET_XATTR -> batch.inodes.contains(question.getGetXattr().getInode());
       case LIST_XATTR -> batch.inodes.contains(question.getListXattr().getInode());
       case CLOSE_INODES ->

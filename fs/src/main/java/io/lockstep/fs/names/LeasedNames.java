@@ -190,11 +190,11 @@ public final class LeasedNames {
     return null;
   }
 
-  List<Long> filesFrom(long file, int max) {
+  List<Long> filesAround(long file, int max) {
     Directory directory = covering(file);
     return directory == null || directory.order == null
         ? List.of()
-        : directory.order.walkFrom(file, false, max, this::order);
+        : directory.order.filesAround(file, max, this::order);
   }
 
   List<Long> directoriesFrom(long parent, ByteString name, int max) {

@@ -57,6 +57,26 @@ final class ListedOrder {
   }
 
   /**
+   * The file, up to {@code max} files that are listed before it in its directory, and up to as many
+   * that a walk meets from there on. The nearest come first. A walk has used the earlier ones
+   * already, and a program that goes by age or by name needs them next.
+   */
+  List<Long> filesAround(long file, int max, LongFunction<@Nullable ListedOrder> orders) {
+    int index = indexOf(file);
+    if (index == count) {
+      return List.of();
+    }
+    Set<Long> found = new LinkedHashSet<>(List.of(file));
+    for (int i = index - 1; i >= Math.max(0, index - max); i--) {
+      if (inodes[i] > 0) {
+        found.add(inodes[i]);
+      }
+    }
+    found.addAll(walkFrom(file, false, max, orders));
+    return List.copyOf(found);
+  }
+
+  /**
    * Walks on from an entry, depth first, as find and tar do.
    *
    * @param directories whether to return the directories that are not listed yet, or the files

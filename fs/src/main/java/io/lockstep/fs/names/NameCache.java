@@ -141,14 +141,14 @@ public final class NameCache {
     }
   }
 
-  /** This file and those that a walk through the listed directories meets after it. */
-  public List<Long> filesFrom(long file, int max) {
+  /** See {@link ListedOrder#filesAround}. Empty unless the file was listed. */
+  public List<Long> filesAround(long file, int max) {
     synchronized (lock) {
-      return names.filesFrom(file, max);
+      return names.filesAround(file, max);
     }
   }
 
-  /** The same for directories that are not listed yet. Empty unless the name is that of one. */
+  /** The unlisted directories that a walk meets from this name on. Empty unless it is one. */
   public List<Long> directoriesFrom(long parent, ByteString name, int max) {
     synchronized (lock) {
       return names.directoriesFrom(parent, name, max);

@@ -38,7 +38,7 @@ final class DirectoriesAhead {
    */
   boolean tryFetch(long parent, ByteString name) throws Outcome {
     int max = window.size(master.clock().nowNs());
-    if (max == 0 || !contents.hasLeaseBudget() || !names.isValid() || master.hasBacklog()) {
+    if (max == 0 || !contents.hasLeaseBudget() || !names.isValid()) {
       return false;
     }
     List<Long> guesses = names.cache().directoriesFrom(parent, name, max);

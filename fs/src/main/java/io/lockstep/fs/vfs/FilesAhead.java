@@ -19,9 +19,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Opens and reads small files before a program does, in the order of their listings (P20). Two
- * round trips serve a whole window. Each file is then in the same state as one that a program has
- * read and closed. Immutable.
+ * Opens and reads small files before a program does, by their places in listings (P20). Two round
+ * trips serve a whole window. Each file is then in the same state as one that a program has read
+ * and closed. Immutable.
  */
 final class FilesAhead {
   private final MasterCalls master;
@@ -49,8 +49,7 @@ final class FilesAhead {
     long nowNs = master.clock().nowNs();
     window.onUse(inode, cached, nowNs);
     int max = cached ? 0 : window.size(nowNs);
-    Map<Long, LeaseProposal> guesses =
-        max == 0 || master.hasBacklog() ? Map.of() : guess(inode, max);
+    Map<Long, LeaseProposal> guesses = max == 0 ? Map.of() : guess(inode, max);
     if (guesses.isEmpty()) {
       return;
     }
@@ -84,10 +83,10 @@ final class FilesAhead {
     }
     List<Long> guesses = new ArrayList<>();
     long bytes = 0;
-    for (long next : names.cache().filesFrom(inode, max)) {
+    for (long next : names.cache().filesAround(inode, max)) {
       int size = contents.fetchableBytes(next);
       bytes += size;
-      if (size > 0 && bytes <= Limits.PAYLOAD_BYTES_MAX) {
+      if (size > 0 && guesses.size() < max && bytes <= Limits.PAYLOAD_BYTES_MAX) {
         guesses.add(next);
       }
     }
@@ -103,11 +102,11 @@ final class FilesAhead {
     return file != null && Inodes.isSmallFile(file) ? file.getSize() : 0;
   }
 
-  /** Begins to open this file and those that follow it. */
+  /** Begins to open this file and its neighbours. */
   private Map<Long, LeaseProposal> guess(long first, int max) {
     Map<Long, LeaseProposal> guesses = new LinkedHashMap<>();
     long bytes = 0;
-    for (long inode : names.cache().filesFrom(first, 2 * max)) {
+    for (long inode : names.cache().filesAround(first, 2 * max)) {
       long size = smallSize(inode);
       if (guesses.size() == max || bytes + size > Limits.PAYLOAD_BYTES_MAX) {
         break;

@@ -1,11 +1,15 @@
 package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.core.patch.Patch;
+import io.lockstep.fs.behind.Backlog;
+import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.OpenMode;
 import io.lockstep.replication.pages.CoherenceRules;
 import io.lockstep.wire.Replies;
@@ -19,6 +23,8 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -103,6 +109,130 @@ class FetchAheadTest extends ReadersCase {
         .allMatch(seen -> seen.startsWith("70000 xxx"));
     assertThat(sent).doesNotContainKey(BodyCase.OPEN_AHEAD);
     assertThat(sent.values().stream().mapToInt(count -> count).sum()).as("%s", sent).isLessThan(15);
+  }
+
+  @Test
+  void treeThatIsCopiedCostsFewMessages() {
+    start();
+    makeTree(30);
+    pass(8);
+    long top = beginWritingBehind();
+    sent.clear();
+    on(
+        reader,
+        () -> {
+          for (String name : BehindCase.list(reader, root)) {
+            if (!name.equals("top")) {
+              reader.vfs().makeDirectory(ROOT, top, BehindCase.name(name), 0755);
+              assertThat(walk(inodeOf(root, name))).hasSize(FILES).containsOnly("3 old");
+            }
+          }
+          return null;
+        });
+    assertThat(sent.values().stream().mapToInt(count -> count).sum()).as("%s", sent).isLessThan(30);
+  }
+
+  /** Returns a new directory. The reader's next changes count as a burst. */
+  private long beginWritingBehind() {
+    long top = on(reader, () -> BehindCase.makeDelegated(reader, "top"));
+    // A directory that has just changed is not leased.
+    pass(0.15);
+    return top;
+  }
+
+  private long inodeOf(long directory, String name) throws Outcome {
+    return reader.vfs().lookup(directory, BehindCase.name(name)).getInode();
+  }
+
+  @ParameterizedTest(name = "by name: {0}")
+  @ValueSource(booleans = {false, true})
+  void filesThatAreReadByAgeOrNameCostFewMessages(boolean byName) {
+    start();
+    List<String> names = IntStream.range(0, 10).mapToObj(i -> "f" + i * 7 % 10).toList();
+    List<Long> directories = new ArrayList<>();
+    for (int d = 0; d < 6; d++) {
+      ByteString name = BehindCase.name("d" + d);
+      long made = on(writer, () -> writer.vfs().makeDirectory(ROOT, root, name, 0755)).getInode();
+      names.forEach(file -> write(writer, made, file, file));
+      directories.add(made);
+    }
+    pass(8);
+    on(
+        reader,
+        () -> {
+          for (long directory : directories) {
+            BehindCase.list(reader, directory);
+            for (String name : byName ? names.stream().sorted().toList() : names) {
+              assertThat(cat(inodeOf(directory, name))).isEqualTo(name);
+            }
+          }
+          return null;
+        });
+    assertThat(sent.values().stream().mapToInt(count -> count).sum()).as("%s", sent).isLessThan(30);
+  }
+
+  @Test
+  @Tag("long")
+  void listingAheadWaitsForTheChangesOfItsDirectory() throws Exception {
+    holdsOnlyWithout(
+        Patch.of(Backlog.class, "anyMatch(batch.directories::contains)", "anyMatch(_ -> false)"),
+        FetchAheadTest::new,
+        FetchAheadTest::walkFindsAQueuedFile);
+  }
+
+  private boolean walkFindsAQueuedFile() {
+    start();
+    makeTree(3);
+    pass(8);
+    beginWritingBehind();
+    return on(
+        reader,
+        () -> {
+          // The first change only gets the delegation.
+          for (ByteString name : List.of(BehindCase.name("first"), BehindCase.name("added"))) {
+            reader.fibers().sleep(BehindCase.SECOND_NS / 15);
+            reader.vfs().attributes(last);
+            assertThatThrownBy(() -> reader.vfs().lookup(last, name)).isInstanceOf(Outcome.class);
+            reader.vfs().makeDirectory(ROOT, last, name, 0755);
+          }
+          for (String each : BehindCase.list(reader, root)) {
+            BehindCase.list(reader, inodeOf(root, each));
+          }
+          return BehindCase.list(reader, last).contains("added");
+        });
+  }
+
+  @Test
+  @Tag("long")
+  void openingAheadWaitsForTheChangesOfItsFile() throws Exception {
+    holdsOnlyWithout(
+        Patch.of(Backlog.class, "batch.inodes.contains(file.getInode())", "false"),
+        FetchAheadTest::new,
+        FetchAheadTest::leaseBringsAQueuedMode);
+  }
+
+  private boolean leaseBringsAQueuedMode() {
+    start();
+    makeTree(1);
+    pass(8);
+    List<Integer> modes = new ArrayList<>();
+    tamperReply =
+        reply -> {
+          if (reply.getOpenAhead().containsGrants(lastFile)) {
+            modes.add(reply.getOpenAhead().getGrantsOrThrow(lastFile).getAttributes().getMode());
+          }
+          return reply;
+        };
+    beginWritingBehind();
+    on(
+        reader,
+        () -> {
+          List<String> names = BehindCase.list(reader, last);
+          reader.vfs().setAttributes(ROOT, lastFile, new AttributeChange().mode(0600));
+          cat(inodeOf(last, names.get(0)));
+          return cat(inodeOf(last, names.get(1)));
+        });
+    return modes.equals(List.of(0600));
   }
 
   @Test
