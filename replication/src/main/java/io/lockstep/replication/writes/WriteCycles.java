@@ -301,15 +301,14 @@ final class WriteCycles {
   }
 
   /**
-   * Whether the file looks saved: its first cycle is synced, and has been quiet for a tenth of the
-   * usual time. Its post-op may then come early. A file in constant use would need a new mark after
-   * each early post-op, so no later cycle counts.
+   * Whether the file looks saved: its first cycle has been quiet for a tenth of the usual time. Its
+   * post-op may then come early. A file in constant use would need a new mark after each early
+   * post-op, so no later cycle counts.
    */
   boolean looksSaved(long nowNs) {
     return !cycled
         && nowNs - lastWriteNs >= session.options().postOpQuietNs() / 10
         && underWay == 0
-        && !durable.hasUnsynced()
         && buffer.isEmpty();
   }
 

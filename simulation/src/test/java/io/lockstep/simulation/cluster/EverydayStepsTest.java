@@ -70,6 +70,21 @@ class EverydayStepsTest extends BehindCase {
         .isLessThan(0.3);
   }
 
+  /** Forty files a second, so that their post-ops fall due in many ticks. */
+  @Test
+  void slowOverwritesShareTheirEntries() {
+    OpenMode truncating = new OpenMode(false, true, false, true, false);
+    long before = masterLog.appliedIndex();
+    entriesForEach((_, inode) -> {
+      long handle = vfs.files().open(ROOT, inode, truncating);
+      Applications.write(first, handle, "new");
+      vfs.files().release(handle);
+      first.fibers().sleep(SECOND_NS / 40);
+    });
+    pass(2);
+    assertThat(masterLog.appliedIndex() - before).isLessThan(FILES / 10);
+  }
+
   @Test
   void changesOfTimesAndExtendedAttributesNeedFewEntries() {
     AttributeChange times = new AttributeChange().mtime(Convert.timestamp(7));
