@@ -502,7 +502,7 @@ final class WriteBehind {
     }
   }
 
-  /** Null if a part of the file has left the buffer, or is a hole. */
+  /** Null if a part of the file has left the buffer. */
   private ClosedCopies.@Nullable Copy copyOf(OpenFile file) {
     ByteString bytes = file.content().copyBuffered();
     if (bytes == null) {

@@ -130,7 +130,7 @@ public final class WriteBuffer {
     }
   }
 
-  /** Reads if all bytes are in the buffer. Else returns -1 and leaves {@code target} unchanged. */
+  /** Reads if the buffer knows all bytes. Else returns -1 and leaves {@code target} unchanged. */
   public int tryRead(long offset, ByteBuffer target) {
     lock.lock();
     try {
@@ -142,10 +142,15 @@ public final class WriteBuffer {
         return 0;
       }
       ByteBuffer held = extents.queued(offset, end);
-      if (held == null) {
+      if (held != null) {
+        target.put(held);
+      } else if (hasAllData()) {
+        byte[] bytes = new byte[(int) (end - offset)];
+        overlay(offset, bytes);
+        target.put(bytes);
+      } else {
         return -1;
       }
-      target.put(held);
       return (int) (end - offset);
     } finally {
       lock.unlock();
@@ -480,7 +485,7 @@ public final class WriteBuffer {
     }
   }
 
-  /** A copy of the file; null if it is larger than this, or a byte is not buffered. */
+  /** A copy of the file; null if it is larger than this, or the buffer does not know a byte. */
   public @Nullable ByteString copyWhole(int bytesMax) {
     lock.lock();
     try {
@@ -488,7 +493,8 @@ public final class WriteBuffer {
         return null;
       }
       byte[] bytes = new byte[(int) size];
-      return overlay(0, bytes).missing().isEmpty() ? UnsafeByteOperations.unsafeWrap(bytes) : null;
+      boolean whole = overlay(0, bytes).missing().isEmpty() || hasAllData();
+      return whole ? UnsafeByteOperations.unsafeWrap(bytes) : null;
     } finally {
       lock.unlock();
     }
@@ -750,6 +756,12 @@ public final class WriteBuffer {
     } finally {
       lock.unlock();
     }
+  }
+
+  /** Whether no byte of the file has left the buffer, so that each gap is a hole. */
+  @GuardedBy("lock")
+  private boolean hasAllData() {
+    return open && receivedSize == 0 && !sizeLeftToMembers;
   }
 
   @GuardedBy("lock")

@@ -233,7 +233,7 @@ public interface FileContent {
     return CompletableFuture.completedFuture(Flushed.RECEIVED);
   }
 
-  /** A copy of a small file, if its write buffer has every byte of it; else null. */
+  /** A copy of a small file, if its write buffer knows every byte of it; else null. */
   default @Nullable ByteString copyBuffered() {
     return null;
   }

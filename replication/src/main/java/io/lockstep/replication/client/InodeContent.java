@@ -182,7 +182,6 @@ final class InodeContent implements FileContent {
 
   @Override
   public int read(long offset, ByteBuffer target, ReceivedBytes received) throws Outcome {
-    file.firstLease().await();
     ReadGate gate = file.pages().gate();
     gate.pass(offset, target.remaining());
     try {
@@ -199,7 +198,7 @@ final class InodeContent implements FileContent {
       awaitLateStores(offset, length);
     }
     FileReads.Step step =
-        (at, into, wanted, deadlineNs) -> pieces.read(at, into, received, wanted, deadlineNs);
+        (at, into, wanted, deadlineNs) -> readStep(at, into, received, wanted, deadlineNs);
     int count = reads.read(offset, target, received, step);
     if (!stores.areRefused()) {
       return count;
@@ -208,6 +207,17 @@ final class InodeContent implements FileContent {
     received.discard();
     awaitLateStores(offset, length);
     return reads.read(offset, target.position(target.position() - count), received, step);
+  }
+
+  private int readStep(
+      long offset, ByteBuffer target, ReceivedBytes received, int length, long deadlineNs)
+      throws Outcome {
+    int count = file.isHidden() ? reads.tryReadQuickly(offset, target, received, length) : -1;
+    if (count >= 0) {
+      return count;
+    }
+    file.firstLease().await();
+    return pieces.read(offset, target, received, length, deadlineNs);
   }
 
   private void awaitLateStores(long offset, int length) throws Outcome {

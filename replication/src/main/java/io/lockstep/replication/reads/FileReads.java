@@ -145,18 +145,9 @@ public final class FileReads {
   public int readNow(
       long offset, ByteBuffer target, ReceivedBytes received, int length, long deadlineNs)
       throws Outcome {
-    pages.countUse();
-    if (session.isLeaseValid() && pages.storable().admitsRead()) {
-      ByteBuffer window = target.duplicate().limit(target.position() + length);
-      int count = source.buffer().tryRead(offset, window);
-      if (count >= 0) {
-        session.counters().add(Counters.Phase.READS_FROM_BUFFER);
-        return count;
-      }
-      count = quick.read(offset, target.duplicate().limit(target.position() + length), received);
-      if (count != QuickRead.NOT_READ) {
-        return count;
-      }
+    int count = tryReadQuickly(offset, target, received, length);
+    if (count != QuickRead.NOT_READ) {
+      return count;
     }
     Range range = new Range(offset, offset + target.remaining());
     Read.Bytes bytes =
@@ -173,6 +164,21 @@ public final class FileReads {
       bytes.release();
     }
     return bytes.length();
+  }
+
+  /** As {@link #readNow}, but returns -1 where that would wait for the agent or a lease. */
+  public int tryReadQuickly(long offset, ByteBuffer target, ReceivedBytes received, int length) {
+    pages.countUse();
+    if (!session.isLeaseValid() || !pages.storable().admitsRead()) {
+      return QuickRead.NOT_READ;
+    }
+    ByteBuffer window = target.duplicate().limit(target.position() + length);
+    int count = source.buffer().tryRead(offset, window);
+    if (count < 0) {
+      return quick.read(offset, window, received);
+    }
+    session.counters().add(Counters.Phase.READS_FROM_BUFFER);
+    return count;
   }
 
   /**

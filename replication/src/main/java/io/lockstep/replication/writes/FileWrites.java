@@ -67,7 +67,7 @@ public final class FileWrites implements LeaseUser {
   private volatile boolean capability;
 
   /** Whether a session has ended, and with it the delegation that hid a new file from others. */
-  private boolean exposed;
+  private volatile boolean exposed;
 
   private boolean deletedInOutage;
 
@@ -237,6 +237,11 @@ public final class FileWrites implements LeaseUser {
     buffer.granted(created.attributes(), Token.NONE, true);
     owner.begin(Token.NONE);
     buffer.open();
+  }
+
+  /** By any thread. Whether this is a new file without a lease, which no other mount has seen. */
+  public boolean isHidden() {
+    return firstLease.isAwaited() && !exposed;
   }
 
   /** By any thread. The buffer has a full request, so a new file needs its lease now. */

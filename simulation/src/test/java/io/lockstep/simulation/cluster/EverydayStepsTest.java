@@ -85,6 +85,22 @@ class EverydayStepsTest extends BehindCase {
     assertThat(masterLog.appliedIndex() - before).isLessThan(FILES / 10);
   }
 
+  /** An assembler leaves room for a header, and reads the block again when it seeks back. */
+  @Test
+  void newFilesWithHolesAreReadAndClosedWithoutTheLog() {
+    long objects = makeDirectory("objects");
+    assertThat(
+            entriesForEach((name, _) -> {
+              long made =
+                  vfs.files().create(ROOT, objects, name, 0600, OpenMode.READ_WRITE).handle();
+              vfs.files().write(made, 3, name("code").asReadOnlyByteBuffer(), false);
+              assertThat(Applications.read(first, made)).isEqualTo("\0\0\0code");
+              Applications.write(first, made, "h");
+              vfs.files().release(made);
+            }))
+        .isLessThan(0.3);
+  }
+
   @Test
   void changesOfTimesAndExtendedAttributesNeedFewEntries() {
     AttributeChange times = new AttributeChange().mtime(Convert.timestamp(7));
