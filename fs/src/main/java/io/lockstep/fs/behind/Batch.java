@@ -115,6 +115,13 @@ final class Batch {
         affected);
   }
 
+  /** The changes of this inode's attributes and extended attributes. */
+  List<ApplyChanges.Change> changesOf(long inode) {
+    return inodes.contains(inode)
+        ? changes.stream().filter(change -> Inodes.changedBy(change) == inode).toList()
+        : List.of();
+  }
+
   boolean hasDroppedCreation() {
     return skipped.stream().anyMatch(ApplyChanges.Change::hasCreateInode);
   }

@@ -414,6 +414,19 @@ public final class ChangeQueue {
     }
   }
 
+  /** Those that the batches which are not done give this inode. */
+  public QueuedXattrs xattrsOf(long inode) {
+    QueuedXattrs xattrs = QueuedXattrs.NONE;
+    synchronized (lock) {
+      for (Batch batch : batches()) {
+        for (ApplyChanges.Change change : batch.changesOf(inode)) {
+          xattrs = xattrs.after(change);
+        }
+      }
+    }
+    return xattrs;
+  }
+
   @GuardedBy("lock")
   private List<Batch> batches() {
     return Stream.concat(Stream.ofNullable(sent), waiting.stream()).toList();

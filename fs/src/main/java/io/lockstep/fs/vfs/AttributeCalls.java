@@ -49,6 +49,9 @@ final class AttributeCalls {
     if (change.setsOwner()) {
       holder.onAttributesSet(after);
     }
+    if (names.queue() != null) {
+      names.queue().copies().onAttributesSet(after);
+    }
     return after;
   }
 

@@ -5,6 +5,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.FeatureLevel;
 import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
+import io.lockstep.fs.behind.QueuedXattrs;
 import io.lockstep.fs.calls.Contents;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.wire.Replies;
@@ -13,6 +14,7 @@ import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.FormerTimes;
 import io.lockstep.wire.message.GetXattr;
+import io.lockstep.wire.message.GetXattrReply;
 import io.lockstep.wire.message.RemoveXattr;
 import io.lockstep.wire.message.Reply;
 import io.lockstep.wire.message.Request;
@@ -135,8 +137,13 @@ record AttributesBehind(MasterCalls master, Contents contents, WriteBehind behin
 
   /** A question costs no log entry, and the delegation keeps its answer right. */
   private Reply read(Attributes.Builder inode, ByteString name) {
-    if (inode.getXattrBytes() == 0) {
-      return Replies.failure(ErrorCode.NO_ATTRIBUTE, "the inode has no extended attributes");
+    QueuedXattrs queued = behind.queuedXattrs(inode.getInode());
+    if (queued.sizeBytes() == inode.getXattrBytes()) {
+      // The inode has no others.
+      ByteString value = queued.values().get(name);
+      return value == null
+          ? Replies.failure(ErrorCode.NO_ATTRIBUTE, "no such extended attribute")
+          : Reply.newBuilder().setGetXattr(GetXattrReply.newBuilder().setValue(value)).build();
     }
     GetXattr.Builder get = GetXattr.newBuilder().setInode(inode.getInode()).setName(name);
     try {

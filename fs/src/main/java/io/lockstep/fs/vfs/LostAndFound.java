@@ -16,9 +16,11 @@ import io.lockstep.wire.message.FindPaths;
 import io.lockstep.wire.message.LinkInode;
 import io.lockstep.wire.message.Request;
 import io.lockstep.wire.message.SetAttributes;
+import io.lockstep.wire.message.SetXattr;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -169,6 +171,7 @@ final class LostAndFound {
             creation(root, FileType.REGULAR, ROOT).setTemporary(true).setOpen(true).build());
     try {
       fill(file, copy);
+      setXattrs(file.inode(), copy);
       Caller user = copy.creation().getCaller();
       long directory = directory(root, TOP, ROOT, TOP_MODE, found -> isSafeTop(found, user));
       for (ByteString name : directoriesOf(copy)) {
@@ -201,9 +204,18 @@ final class LostAndFound {
             .setGid(closed.getGid())
             .setMode(closed.getMode() & PERMISSIONS)
             .setAccessAcl(closed.getAccessAcl())
+            .setAtime(closed.getAtime())
             .setMtime(closed.getMtime());
     file.content().setAttributes(set.build(), file.descriptor());
     file.content().fsync(file.descriptor(), true);
+  }
+
+  private void setXattrs(long inode, Copy copy) throws Outcome {
+    for (Map.Entry<ByteString, ByteString> xattr : copy.xattrs().values().entrySet()) {
+      SetXattr.Builder set =
+          SetXattr.newBuilder().setInode(inode).setName(xattr.getKey()).setValue(xattr.getValue());
+      changes.send(Request.newBuilder().setSetXattr(set.setRescue(true)));
+    }
   }
 
   /** No other user can rename its entries, and this one can pass through it. */

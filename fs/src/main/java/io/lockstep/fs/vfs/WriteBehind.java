@@ -7,6 +7,7 @@ import io.lockstep.core.Limits;
 import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.ChangeQueue;
 import io.lockstep.fs.behind.ClosedCopies;
+import io.lockstep.fs.behind.QueuedXattrs;
 import io.lockstep.fs.behind.UnreportedLosses;
 import io.lockstep.fs.calls.Contents;
 import io.lockstep.fs.calls.MasterCalls;
@@ -317,10 +318,16 @@ final class WriteBehind {
     if (queued == null) {
       return null;
     }
+    queue.copies().onQueued(inode, change);
     if (!after.getCtime().equals(before.getCtime())) {
       maybeReplaceCtime(after, change);
     }
     return new NameChanges.Result(NameChanges.replyWith(after.build()), queued);
+  }
+
+  /** For an {@link Update}. */
+  QueuedXattrs queuedXattrs(long inode) {
+    return queue.xattrsOf(inode);
   }
 
   private ApplyChanges.Change.Builder change() {
@@ -502,16 +509,26 @@ final class WriteBehind {
     }
   }
 
-  /** Null if a part of the file has left the buffer. */
+  /**
+   * Null if a part of the file has left the buffer, or if one of its extended
+   * attributes may have left the queue.
+   */
   private ClosedCopies.@Nullable Copy copyOf(OpenFile file) {
     ByteString bytes = file.content().copyBuffered();
     if (bytes == null) {
       return null;
     }
+    QueuedXattrs xattrs = queue.xattrsOf(file.inode());
     Attributes known = inodes.cached(file.inode());
+    // Before the file has its lease, no batch with a change of it is done.
+    if (!file.content().isUnleased()
+        && (known == null || known.getXattrBytes() != xattrs.sizeBytes())) {
+      return null;
+    }
     return new ClosedCopies.Copy(
         file.creation().asked(),
         known == null ? file.content().withHeldValues(file.creation().attributes()) : known,
+        xattrs,
         bytes,
         queue.backlog());
   }

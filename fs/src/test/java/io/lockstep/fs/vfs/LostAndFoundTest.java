@@ -8,6 +8,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.core.Outcome;
 import io.lockstep.core.SystemClock;
 import io.lockstep.fs.behind.ClosedCopies;
+import io.lockstep.fs.behind.QueuedXattrs;
 import io.lockstep.fs.calls.MasterPort;
 import io.lockstep.fs.calls.Threads;
 import io.lockstep.replication.session.Waits;
@@ -58,6 +59,7 @@ class LostAndFoundTest {
           new ClosedCopies.Copy(
               CreateInode.getDefaultInstance(),
               Attributes.getDefaultInstance(),
+              QueuedXattrs.NONE,
               ByteString.EMPTY,
               null);
       var ended = vfs.rescue(copy, state.root());

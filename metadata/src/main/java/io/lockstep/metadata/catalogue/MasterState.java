@@ -245,10 +245,11 @@ public final class MasterState {
     if (request.hasCreateInode() && exceedsQuota(state, changed, request.getCreateInode())) {
       return Replies.failure(ErrorCode.QUOTA_EXCEEDED, "the volume has as many files as it may");
     }
-    if (request.hasSetXattr() && exceedsQuota(state, changed, request.getSetXattr())) {
+    boolean limitsXattr = request.hasSetXattr() && !request.getSetXattr().getRescue();
+    if (limitsXattr && exceedsQuota(state, changed, request.getSetXattr())) {
       return Replies.failure(ErrorCode.QUOTA_EXCEEDED, "the attribute exceeds the volume's quota");
     }
-    if (request.hasSetXattr()
+    if (limitsXattr
         && AccountOperations.exceeds(state, namespace, changed, request.getSetXattr())) {
       return Replies.failure(ErrorCode.QUOTA_EXCEEDED, "the attribute exceeds a quota");
     }

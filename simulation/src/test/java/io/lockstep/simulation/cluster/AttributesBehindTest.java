@@ -2,6 +2,8 @@ package io.lockstep.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
 import io.lockstep.core.patch.Patch;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.vfs.AttributeChange;
@@ -78,6 +80,31 @@ class AttributesBehindTest extends BehindCase {
             "namespace.covering(state, request.getGetXattr().getInode())",
             "Set.of()")
         .assertCaughtBy(() -> alone(AttributesBehindTest::otherMountReadsAQueuedExtendedAttribute));
+  }
+
+  @Test
+  void queueAnswersForExtendedAttributesOnlyIfItHasAll() {
+    start(BehindRules.PRODUCTION);
+    run(first, () -> createXattr("user.a"));
+    run(first, () -> createXattr("user.b"));
+    assertThat(sent).doesNotContainKeys(BodyCase.GET_XATTR, BodyCase.SET_XATTR);
+    run(first, first.vfs()::statFilesystem);
+    assertThat(outcome(first, () -> createXattr("user.a"))).isEqualTo(ErrorCode.EXISTS);
+  }
+
+  private void createXattr(String called) throws Outcome {
+    first.vfs().setXattr(ROOT, directory, name(called), name("value"), true, false);
+  }
+
+  @Test
+  @Tag("long")
+  void queueThatAnswersForSentExtendedAttributesIsCaught() {
+    Patch.of(
+            "io.lockstep.fs.vfs.AttributesBehind",
+            "queued.sizeBytes() == inode.getXattrBytes()",
+            "true")
+        .assertCaughtBy(
+            () -> alone(AttributesBehindTest::queueAnswersForExtendedAttributesOnlyIfItHasAll));
   }
 
   private static void alone(Consumer<AttributesBehindTest> scene) {

@@ -33,6 +33,8 @@ final class RescueScenes extends ReturnStage {
   private static final Caller STRANGER = Caller.newBuilder().setUid(1001).setGid(100).build();
   private static final Timestamp MTIME = Timestamp.newBuilder().setSeconds(1234).build();
   private static final ByteString XATTR = name("user.a");
+  private static final ByteString LABEL = name("user.label");
+  private static final ByteString DRAFT = name("user.draft");
   private static final String LARGE = "0123456789".repeat(100_000);
 
   private final long inbox;
@@ -222,6 +224,54 @@ final class RescueScenes extends ReturnStage {
     assertRescued("inbox/new/deeper/file", "deep");
   }
 
+  void attributesAreSetAfterTheClose() {
+    Timestamp later = Timestamp.newBuilder().setSeconds(5678).build();
+    ByteString added = name("trusted.b");
+    leave();
+    long file = put(away, inbox, "file", "bytes");
+    run(
+        away,
+        () -> {
+          away.vfs().setXattr(ROOT, file, added, name("added"), false, false);
+          away.vfs().setAttributes(USER, file, new AttributeChange().mode(0400));
+          away.vfs().setAttributes(USER, file, new AttributeChange().atime(later).mtime(later));
+        });
+    expire();
+    put(other, inbox, "file", "theirs");
+    mend();
+    Attributes rescued = stat("lost+found/1000/inbox/file");
+    assertThat(rescued)
+        .extracting(Attributes::getMode, Attributes::getAtime, Attributes::getMtime)
+        .containsExactly(0400, later, later);
+    assertThat(xattrNames(rescued.getInode())).containsExactlyInAnyOrder(LABEL, added);
+  }
+
+  /** The mount no longer knows the value, so a copy would lack it. */
+  void closeWaitsIfAnExtendedAttributeHasLeftTheQueue() {
+    hold();
+    Files files = away.vfs().files();
+    long handle =
+        end(begin(away, () -> files.create(USER, inbox, name("file"), 0600, OpenMode.READ_WRITE)))
+            .handle();
+    run(
+        away,
+        () -> {
+          away.vfs().setXattr(USER, files.inode(handle), LABEL, name("red"), false, false);
+          away.vfs().statFilesystem();
+          files.write(handle, 0, name("bytes").asReadOnlyByteBuffer(), false);
+          cluster.storages().forEach(node -> cluster.network().cut("mount1", node.host().name()));
+        });
+    CompletableFuture<?> close =
+        begin(
+            away,
+            () -> {
+              files.flush(handle);
+              return true;
+            });
+    pass(1);
+    assertThat(close).isNotDone();
+  }
+
   void sessionLeavesNothing() {
     leave();
     put(away, inbox, "file", "bytes");
@@ -289,6 +339,10 @@ final class RescueScenes extends ReturnStage {
     return end(begin(other, () -> other.vfs().getXattr(inode, XATTR))).toStringUtf8();
   }
 
+  private List<ByteString> xattrNames(long inode) {
+    return end(begin(other, () -> other.vfs().listXattr(ROOT, inode)));
+  }
+
   private void chmod(MountNode mount, long inode, int mode) {
     run(mount, () -> mount.vfs().setAttributes(ROOT, inode, new AttributeChange().mode(mode)));
   }
@@ -309,6 +363,9 @@ final class RescueScenes extends ReturnStage {
                   files.create(USER, directory, name(file), 0600, OpenMode.READ_WRITE).handle();
               long inode = files.inode(handle);
               files.write(handle, 0, name(text).asReadOnlyByteBuffer(), false);
+              mount.vfs().setXattr(USER, inode, DRAFT, name("yes"), false, false);
+              mount.vfs().setXattr(USER, inode, LABEL, name("red"), false, false);
+              mount.vfs().removeXattr(USER, inode, DRAFT);
               mount.vfs().setAttributes(USER, inode, new AttributeChange().mtime(MTIME));
               mount.vfs().setAttributes(USER, inode, new AttributeChange().mode(0640));
               files.flush(handle);
@@ -367,6 +424,9 @@ final class RescueScenes extends ReturnStage {
         .extracting(
             Attributes::getUid, Attributes::getGid, Attributes::getMode, Attributes::getMtime)
         .containsExactly(1000, 100, 0640, MTIME);
+    long inode = stat("lost+found/1000/" + path).getInode();
+    assertThat(xattrNames(inode)).containsExactly(LABEL);
+    assertThat(end(begin(other, () -> other.vfs().getXattr(inode, LABEL)))).isEqualTo(name("red"));
     assertThat(stat("lost+found/1000"))
         .extracting(Attributes::getUid, Attributes::getMode)
         .containsExactly(1000, 0700);

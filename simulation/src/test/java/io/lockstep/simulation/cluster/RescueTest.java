@@ -27,6 +27,8 @@ class RescueTest {
     FULL(RescueScenes::disksAreFull),
     STRANGERS(RescueScenes::strangersHaveTakenTheDirectories),
     NEXT_OUTAGE(RescueScenes::rescueMeetsTheNextOutage),
+    AFTER_CLOSE(RescueScenes::attributesAreSetAfterTheClose),
+    XATTR_SENT(RescueScenes::closeWaitsIfAnExtendedAttributeHasLeftTheQueue),
     NO_RECLAIMER(RescueScenes::sessionLeavesNothing),
     WRITTEN(it -> it.nameHasArrivedWithoutItsBytes(false)),
     REMOVED(it -> it.nameHasArrivedWithoutItsBytes(true));
@@ -74,6 +76,20 @@ class RescueTest {
               "false"),
           Scene.QUOTAS.catches(
               "obeys the quota", "metadata.catalogue.MasterState", "create.getRescue() ||", ""),
+          Scene.QUOTAS.catches(
+              "has a quota for attributes", LOST_AND_FOUND, "set.setRescue(true)", "set"),
+          Scene.TAKEN.catches(
+              "drops extended attributes", LOST_AND_FOUND, "setXattrs(file.inode(), copy);", ""),
+          Scene.AFTER_CLOSE.catches(
+              "ignores later changes",
+              "fs.behind.ClosedCopies",
+              "rescue(kept.now)",
+              "rescue(copy)"),
+          Scene.XATTR_SENT.catches(
+              "keeps a partial copy",
+              "fs.vfs.WriteBehind",
+              "known.getXattrBytes() != xattrs.sizeBytes()",
+              "false"),
           Scene.FULL.catches("gives up on a full disk", LOST_AND_FOUND, "queue(copy, root);", ""),
           Scene.STRANGERS.catches(
               "uses any directory", LOST_AND_FOUND, "&& isSafe.test(found)", ""));
