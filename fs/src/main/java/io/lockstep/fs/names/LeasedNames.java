@@ -12,7 +12,10 @@ import io.lockstep.wire.message.ReleaseNames;
 import io.lockstep.wire.posix.Inodes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -152,13 +155,15 @@ public final class LeasedNames {
   /** What {@link #expireSome} has yet to give up. */
   private final ArrayDeque<Directory> expired = new ArrayDeque<>();
 
+  /** The inodes of changes whose outcome is unknown. */
+  private final Set<Long> inDoubt = new HashSet<>();
+
   private final KernelCachedAttributes lent;
   private final List<ReleaseNames.Item> removed = new ArrayList<>();
   private List<ReleaseNames.Item> released = new ArrayList<>();
   private long sizeBytes;
   private @Nullable Directory largest;
   private boolean notesUses = true;
-  private boolean keepsLinked = true;
 
   /**
    * @param sizeBytesMax of heap
@@ -380,7 +385,8 @@ public final class LeasedNames {
 
   /** Stores the attributes of a file that has an entry in the directory. */
   void note(Directory directory, Attributes attributes, boolean covered) {
-    boolean linked = keepsLinked && attributes.getParentsList().contains(directory.inode);
+    List<Long> parents = attributes.getParentsList();
+    boolean linked = parents.contains(directory.inode) && Collections.disjoint(inDoubt, parents);
     if ((attributes.getNlink() != 1 && !linked) || !isLive(directory)) {
       removeFile(attributes.getInode());
       return;
@@ -400,15 +406,20 @@ public final class LeasedNames {
     }
   }
 
-  /** Whether files with several names are stored from now on. If not, they are forgotten. */
-  void keepLinked(boolean keeps) {
-    if (keepsLinked && !keeps) {
-      files.keySet().stream()
-          .filter(inode -> files.get(inode).linked)
-          .toList()
-          .forEach(this::removeFile);
-    }
-    keepsLinked = keeps;
+  /**
+   * A change of these inodes may be executed at any time. If one is a directory, that may change a
+   * file that has a name there, and is cached under another.
+   */
+  void beginDoubt(long... inodes) {
+    Arrays.stream(inodes).forEach(inDoubt::add);
+    files.keySet().stream()
+        .filter(inode -> files.get(inode).linked)
+        .toList()
+        .forEach(this::removeFile);
+  }
+
+  void endDoubts() {
+    inDoubt.clear();
   }
 
   /** The directories that have names of the linked files among the first entries of this one. */

@@ -53,8 +53,7 @@ final class MutationResults {
       changes.endUnknown(inode);
       names.forget(inode);
     }
-    // It may change a file that is cached under another of its names.
-    names.keepLinked(false);
+    names.beginDoubt(change.inodes);
     lookups.end(change.ask);
   }
 

@@ -465,7 +465,7 @@ public final class NameCache {
       lookups.voidOpenQuestions();
       if (session) {
         changes.endSession();
-        names.keepLinked(true);
+        names.endDoubts();
       }
     }
   }

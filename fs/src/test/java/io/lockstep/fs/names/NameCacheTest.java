@@ -171,7 +171,7 @@ class NameCacheTest {
   }
 
   @Test
-  void linkedFileIsKeptUntilAnyChangeHasAnUnknownOutcome() {
+  void linkedFileIsNotKeptIfAChangeInOneOfItsDirectoriesHasAnUnknownOutcome() {
     Attributes linked = file(FILE, 1).toBuilder().setNlink(2).addParents(D).addParents(E).build();
     walked(D, X, linked);
     assertThat(looked(D, X)).isEqualTo(linked);
@@ -180,6 +180,22 @@ class NameCacheTest {
     walked(D, X, linked);
     assertThat(cache.lookup(D, X)).as("it may be executed yet").isNull();
     cache.clear(true);
+    walked(D, X, linked);
+    assertThat(looked(D, X)).isEqualTo(linked);
+  }
+
+  @Test
+  void mutantThatKeepsSuchAFileIsCaught() {
+    Patch.of(LeasedNames.class, "Collections.disjoint(inDoubt, parents)", "true")
+        .assertCaughtBy(() ->
+            new NameCacheTest()
+                .linkedFileIsNotKeptIfAChangeInOneOfItsDirectoriesHasAnUnknownOutcome());
+  }
+
+  @Test
+  void linkedFileIsKeptAfterAnUnknownOutcomeElsewhere() {
+    Attributes linked = file(FILE, 1).toBuilder().setNlink(2).addParents(D).addParents(E).build();
+    cache.onUnknown(cache.change(false, 99));
     walked(D, X, linked);
     assertThat(looked(D, X)).isEqualTo(linked);
   }
