@@ -208,10 +208,10 @@ public final class ChangeQueue {
     }
   }
 
-  /** The parent of the directory that programs have just removed; 0 = none. */
-  public long shrinking() {
+  /** The directory in which programs have just changed or removed something; 0 = none. */
+  public long lastChanged() {
     synchronized (lock) {
-      return delegations.shrinking();
+      return delegations.lastChanged();
     }
   }
 
@@ -339,6 +339,8 @@ public final class ChangeQueue {
     }
     if (change.hasCreateInode()) {
       change.setInode(delegations.takeInode());
+    } else {
+      delegations.onChangedIn(directories.getFirst());
     }
     if (change.getCreateInode().getType() == FileType.REGULAR) {
       change.setSet(delegations.currentSet());
@@ -347,7 +349,7 @@ public final class ChangeQueue {
       change.setDelegation(delegations.onMade(change.getInode(), nowNs()));
       batch.directories.add(change.getInode());
     } else if (change.getRemoveEntry().getDirectory()) {
-      delegations.onRemoved(directories.get(0), directories.get(1));
+      delegations.onRemoved(directories.get(1));
     }
     batch.add(change.build());
     batch.directories.addAll(directories);

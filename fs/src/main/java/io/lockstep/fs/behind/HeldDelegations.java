@@ -46,14 +46,14 @@ final class HeldDelegations {
   private int burst;
   private long changedNs;
 
-  /** The parent of the last directory that this burst has removed; 0 = none. */
-  private long shrinking;
+  /** The directory of this burst's last queued change that created nothing; 0 = none. */
+  private long lastChanged;
 
   /** A program wants to make a change. */
   void onChange(long nowNs) {
     burst = nowNs - changedNs < BURST_GAP_NS ? Math.min(burst + 1, BURST) : 0;
     changedNs = nowNs;
-    shrinking = burst == 0 ? 0 : shrinking;
+    lastChanged = burst == 0 ? 0 : lastChanged;
   }
 
   boolean holds(long directory) {
@@ -121,13 +121,17 @@ final class HeldDelegations {
   }
 
   /** The delegation of a directory ends with its name. */
-  void onRemoved(long parent, long directory) {
+  void onRemoved(long directory) {
     held.remove(directory);
-    shrinking = parent;
   }
 
-  long shrinking() {
-    return shrinking;
+  /** A change in this directory is queued, and creates nothing. */
+  void onChangedIn(long directory) {
+    lastChanged = directory;
+  }
+
+  long lastChanged() {
+    return lastChanged;
   }
 
   void onUsed(long directory, long nowNs) {

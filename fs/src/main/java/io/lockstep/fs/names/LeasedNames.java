@@ -134,6 +134,9 @@ public final class LeasedNames {
   /** Bounds one message to lockd, and the time for which the cache is locked. */
   private static final int EXPIRED_AT_ONCE_MAX = 1024;
 
+  /** Bounds the work of one guess, and the depth of its recursion. */
+  private static final int WALKED_MAX = 1024;
+
   private static final int UNPACKED_MAX = 4096;
 
   /** The largest directory leaves one part in so many to the others, such as those on its path. */
@@ -274,21 +277,42 @@ public final class LeasedNames {
     return true;
   }
 
-  /** Up to {@code max} known directories below this one, in the order in which rm meets them. */
-  List<Long> below(long top, int max) {
-    Set<Long> found = new LinkedHashSet<>();
-    addBelow(top, found, max);
-    return List.copyOf(found);
+  /**
+   * The directories that a program will probably change next, the nearest first. If it has gone on
+   * from one directory to another below it, or below its parent, it usually walks that whole tree.
+   */
+  List<Long> walkedNext(long former, long now) {
+    for (long top : new long[] {former, parent(former)}) {
+      Set<Long> below = new LinkedHashSet<>();
+      addBelow(top, below);
+      if (below.contains(now)) {
+        List<Long> next = new ArrayList<>(below);
+        Collections.rotate(next, -next.indexOf(now));
+        if (below.contains(parent(now))) {
+          // chown and rm come to it after its entries.
+          next.addFirst(parent(now));
+        }
+        return next;
+      }
+    }
+    return List.of();
   }
 
-  private void addBelow(long inode, Set<Long> found, int max) {
+  /** 0 unless the directory was listed. */
+  private long parent(long inode) {
+    ListedOrder order = order(inode);
+    return order == null ? 0 : order.parent();
+  }
+
+  /** Adds the known directories below this one, in the order in which a walk meets them. */
+  private void addBelow(long inode, Set<Long> found) {
     Directory directory = directories.get(inode);
     for (long child : directory == null ? Set.<Long>of() : directory.subdirectories) {
-      if (found.size() == max) {
+      if (found.size() == WALKED_MAX) {
         return;
       }
       if (found.add(child)) {
-        addBelow(child, found, max);
+        addBelow(child, found);
       }
     }
   }

@@ -34,6 +34,10 @@ final class ListedOrder {
     this.parent = parent;
   }
 
+  long parent() {
+    return parent;
+  }
+
   void add(List<DirectoryEntry> page) {
     if (count + page.size() > ENTRIES_MAX) {
       return;

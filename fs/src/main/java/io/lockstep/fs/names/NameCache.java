@@ -155,10 +155,10 @@ public final class NameCache {
     }
   }
 
-  /** See {@link LeasedNames#below}. */
-  public List<Long> below(long top, int max) {
+  /** See {@link LeasedNames#walkedNext}. */
+  public List<Long> walkedNext(long former, long now) {
     synchronized (lock) {
-      return names.below(top, max);
+      return names.walkedNext(former, now);
     }
   }
 

@@ -448,21 +448,13 @@ final class WriteBehind {
 
   /** The further directories that this change needs, and those that the next ones probably do. */
   private List<Long> changedNext(long directory, List<Long> needed) {
-    return Stream.of(needed, names.cache().sharingFiles(needed.getFirst()), removedNext(directory))
+    List<Long> walked = names.cache().walkedNext(queue.lastChanged(), directory);
+    return Stream.of(needed, names.cache().sharingFiles(needed.getFirst()), walked)
         .flatMap(Collection::stream)
         .filter(other -> other != directory && !queue.holds(other))
         .distinct()
         .limit(Limits.DELEGATE_ALSO_MAX)
         .toList();
-  }
-
-  /**
-   * The directories that will probably be emptied after this one. A program that has removed one
-   * subtree, and goes on in another below the same parent, usually removes them all.
-   */
-  private List<Long> removedNext(long directory) {
-    List<Long> below = names.cache().below(queue.shrinking(), Limits.DELEGATE_ALSO_MAX);
-    return below.contains(directory) ? below : List.of();
   }
 
   // ---- close, fsync and losses
@@ -510,8 +502,8 @@ final class WriteBehind {
   }
 
   /**
-   * Null if a part of the file has left the buffer, or if one of its extended
-   * attributes may have left the queue.
+   * Null if a part of the file has left the buffer, or if one of its extended attributes may have
+   * left the queue.
    */
   private ClosedCopies.@Nullable Copy copyOf(OpenFile file) {
     ByteString bytes = file.content().copyBuffered();

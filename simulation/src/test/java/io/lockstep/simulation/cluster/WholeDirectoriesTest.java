@@ -3,10 +3,15 @@ package io.lockstep.simulation.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
+import io.lockstep.core.Outcome;
 import io.lockstep.fs.behind.BehindRules;
+import io.lockstep.fs.vfs.AttributeChange;
 import io.lockstep.fs.vfs.Vfs;
+import io.lockstep.wire.message.Attributes;
+import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.Request.BodyCase;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
@@ -51,6 +56,70 @@ class WholeDirectoriesTest extends BehindCase {
     sent.clear();
     run(second, () -> second.vfs().lookup(directory, name("file")));
     assertThat(sent).doesNotContainKey(BodyCase.WALK);
+  }
+
+  @Test
+  void walksThatChangeATreeAskOnceForEachSubtree() {
+    start(BehindRules.PRODUCTION);
+    Vfs vfs = first.vfs();
+    long[] tree = {0};
+    run(first, () -> tree[0] = makeTree(directory, "tree", List.of(4, 10, 3)));
+    AttributeChange owner = new AttributeChange().uid(7);
+    assertThat(
+            delegatesOfAWalk(
+                tree[0], (_, _, found) -> vfs.setAttributes(ROOT, found.getInode(), owner)))
+        .as("chown -R of 44 directories")
+        .isLessThanOrEqualTo(8);
+    Visit setfattr =
+        (_, _, found) -> {
+          if (found.getType() != FileType.DIRECTORY) {
+            vfs.setXattr(ROOT, found.getInode(), name("trusted.a"), name("b"), false, false);
+          }
+        };
+    assertThat(delegatesOfAWalk(tree[0], setfattr)).as("setfattr").isLessThanOrEqualTo(8);
+    Visit remove =
+        (parent, called, found) -> {
+          if (found.getType() == FileType.DIRECTORY) {
+            vfs.removeDirectory(ROOT, parent, name(called));
+          } else {
+            vfs.unlink(ROOT, parent, name(called));
+          }
+        };
+    assertThat(delegatesOfAWalk(tree[0], remove)).as("rm -rf").isLessThanOrEqualTo(8);
+  }
+
+  private interface Visit {
+    void run(long parent, String called, Attributes found) throws Outcome;
+  }
+
+  /** Has so many entries on each level. The lowest are symbolic links. */
+  private long makeTree(long parent, String called, List<Integer> widths) throws Outcome {
+    if (widths.isEmpty()) {
+      return first.vfs().symlink(ROOT, parent, name(called), name("target")).getInode();
+    }
+    long made = first.vfs().makeDirectory(ROOT, parent, name(called), 0755).getInode();
+    for (int i = 0; i < widths.getFirst(); i++) {
+      makeTree(made, "e" + i, widths.subList(1, widths.size()));
+    }
+    return made;
+  }
+
+  private int delegatesOfAWalk(long top, Visit visit) {
+    pass(3);
+    sent.clear();
+    run(first, () -> walk(top, visit));
+    return sent.get(BodyCase.DELEGATE);
+  }
+
+  /** Visits a directory after its entries. */
+  private void walk(long parent, Visit visit) throws Outcome {
+    for (String called : list(first, parent)) {
+      Attributes found = first.vfs().lookup(parent, name(called));
+      if (found.getType() == FileType.DIRECTORY) {
+        walk(found.getInode(), visit);
+      }
+      visit.run(parent, called, found);
+    }
   }
 
   @Test

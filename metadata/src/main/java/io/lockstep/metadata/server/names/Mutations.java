@@ -20,6 +20,7 @@ import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.ApplyChangesReply;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.CreateInodeReply;
+import io.lockstep.wire.message.Delegate;
 import io.lockstep.wire.message.DelegateReply;
 import io.lockstep.wire.message.FileType;
 import io.lockstep.wire.message.LogEntry;
@@ -150,7 +151,11 @@ public final class Mutations {
           if (admitted != null
               && openTable.hasRoom(id.session)
               && !lockd.isReadElsewhere(id.session, admitted.getDirectory())) {
-            submit(id, request.toBuilder().setDelegate(admitted).build());
+            Delegate.Builder unread = admitted.toBuilder().clearAlso();
+            admitted.getAlsoList().stream()
+                .filter(directory -> !lockd.isReadElsewhere(id.session, directory))
+                .forEach(unread::addAlso);
+            submit(id, request.toBuilder().setDelegate(unread).build());
           } else {
             answer(id, Replies.failure(ErrorCode.RESOURCE_BUSY, "it is not delegated now"));
           }
