@@ -10,6 +10,7 @@ import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashSet;
@@ -21,6 +22,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.LongStream;
 
@@ -41,10 +43,14 @@ public final class HandoverLoad implements AutoCloseable {
         elif grep -vE 'Input/output error|Wrote only|previous errors' errors; then exit 1
         fi
         rm -r "$0/tar"
+        sleep "$2"
       done
       """;
 
   private static final int FSYNC_EVERY = 50;
+
+  /** A round of tar is far more work than the others, so it pauses for so many times as long. */
+  private static final int TAR_PAUSES = 10;
 
   private interface Worker {
     void run(BooleanSupplier goOn) throws Exception;
@@ -55,6 +61,7 @@ public final class HandoverLoad implements AutoCloseable {
   private final Path here;
   private final Path there;
   private final Path scratch;
+  private final Duration pause;
   private final Process tar;
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final List<Running> workers = new ArrayList<>();
@@ -66,12 +73,24 @@ public final class HandoverLoad implements AutoCloseable {
    * @param there a mount of the same volume that is left alone
    */
   public HandoverLoad(Path here, Path there, Path scratch) throws IOException {
+    this(here, there, scratch, Duration.ZERO);
+  }
+
+  /** The same with a pause before each round of a program, which leaves CPU for new processes. */
+  public HandoverLoad(Path here, Path there, Path scratch, Duration pause) throws IOException {
+    this.pause = pause;
     this.here = here;
     this.there = there;
     this.scratch = scratch;
     Files.write(there.resolve("counter"), new byte[Long.BYTES]);
     tar =
-        new ProcessBuilder("sh", "-ec", TAR, here.toString(), scratch.toString())
+        new ProcessBuilder(
+                "sh",
+                "-ec",
+                TAR,
+                here.toString(),
+                scratch.toString(),
+                Double.toString(TAR_PAUSES * pause.toMillis() / 1000.0))
             .redirectErrorStream(true)
             .redirectOutput(scratch.resolve("said").toFile())
             .start();
@@ -87,6 +106,7 @@ public final class HandoverLoad implements AutoCloseable {
     BooleanSupplier goOn =
         () -> {
           rounds.incrementAndGet();
+          LockSupport.parkNanos(pause.toNanos());
           return !stopped;
         };
     Callable<Void> work =

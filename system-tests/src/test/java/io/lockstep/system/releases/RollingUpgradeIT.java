@@ -17,6 +17,7 @@ import io.lockstep.tools.cluster.ClusterDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -45,6 +46,9 @@ public class RollingUpgradeIT extends ClusterCase {
   /** Adds the way back and the refusals of the release, and watches each process serve. */
   private static final boolean WHOLE = Boolean.getBoolean("rolling.whole");
 
+  /** Programs without a pause take most of the CPU from each process that starts. */
+  private static final Duration PAUSE = Duration.ofMillis(WHOLE ? 0 : 400);
+
   private final Map<String, HandoverMount> mounts = new TreeMap<>();
 
   /** Scripts: one that runs the release, and a link to the one that starts the next process. */
@@ -66,7 +70,8 @@ public class RollingUpgradeIT extends ClusterCase {
     System.out.println("seed " + SEED + ": " + order);
     Path scratch = Files.createDirectory(cluster.top().resolve("scratch"));
     try (HandoverLoad programs =
-        new HandoverLoad(mounts.get("mount").point(), mounts.get("mount-2").point(), scratch)) {
+        new HandoverLoad(
+            mounts.get("mount").point(), mounts.get("mount-2").point(), scratch, PAUSE)) {
       load = programs;
       for (String role : order) {
         isPreventedBy(BEHIND);
@@ -117,7 +122,12 @@ public class RollingUpgradeIT extends ClusterCase {
     Path older = top.resolve("older");
     Files.writeString(
         older,
-        "#!/bin/sh\nLOCKSTEP_DIST=%1$s/tools/target/dist exec %1$s/lockstep \"$@\"\n"
+        """
+        #!/bin/sh
+        # The release has no archive of classes here. To verify them would be a quarter of each start.
+        export LOCKSTEP_JVM_OPTS="-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote $LOCKSTEP_JVM_OPTS"
+        LOCKSTEP_DIST=%1$s/tools/target/dist exec %1$s/lockstep "$@"
+        """
             .formatted(Shell.quote(tree)));
     TestCluster.shell("chmod +x \"$1\"", older);
     return older;
