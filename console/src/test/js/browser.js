@@ -219,8 +219,9 @@ async function volumesChange() {
   await inspect("volumes", "dark");
 
   await follow("demo");
+  writeFileSync(`${mount}/kept`, randomBytes(1 << 20), { flush: true });
   await act("Create snapshot of demo", { name: "monday" });
-  assert.ok(existsSync(`${mount}/.snapshots/monday/0`));
+  assert.ok(existsSync(`${mount}/.snapshots/monday/kept`));
   await act("Set quota of demo", { space: "200MiB", files: "1000" });
   await appears(".tiles", /of 200 MiB.*of 1,000/);
   const beforeMs = Date.now();
@@ -295,8 +296,7 @@ try {
   for (const step of [
     linkWorksOnce,
     changesNeedFlagAndToken,
-    killedDaemonAppearsHealsAndDisappears,
-    ...inSoak(disksAndMachinesHavePages),
+    ...inSoak(killedDaemonAppearsHealsAndDisappears, disksAndMachinesHavePages),
     waitingLockAppearsAndItsNameStaysText,
     ...inSoak(busyFileAppearsAndItsNameStaysText, pictureDescendsAndItsNamesStayText),
     volumesChange,

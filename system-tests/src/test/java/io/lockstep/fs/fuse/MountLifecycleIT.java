@@ -151,7 +151,9 @@ class MountLifecycleIT {
     }
   }
 
+  /** In the gate, the next test ends its mount in this way. */
   @Test
+  @Tag("soak")
   void unmountingFromOutsideEndsTheProcess() throws Exception {
     Path odd = scratch.directory("a b\\c");
     try (MountProcess process = MountProcess.start(odd.toString())) {
@@ -243,8 +245,9 @@ class MountLifecycleIT {
     }
   }
 
+  /** In the gate, LeaseHolderIT mounts again where a mount was killed. */
   @Test
-  @Tag("long")
+  @Tag("soak")
   void killedProcessLeavesAMountPointThatTheNextMountClears() throws Exception {
     try (MountProcess process = MountProcess.start(mountPoint.toString())) {
       int fd = Posix.open(mountPoint + "/file", Posix.O_RDWR | Posix.O_CREAT);

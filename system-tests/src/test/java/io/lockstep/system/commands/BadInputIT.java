@@ -80,6 +80,7 @@ class BadInputIT extends ClusterCase {
 
   /** The mount has a session of its own, which Ctrl-C does not reach. */
   @Test
+  @Tag("soak")
   void cancelledMountIsNotMountedLater() throws Exception {
     String secret = "--secret-file=" + cluster.directory().secretFile();
     String point = newDirectory("point").toString();

@@ -106,7 +106,7 @@ class DoctorIT extends ClusterCase {
     }
   }
 
-  /** In the gate, {@link QuickstartIT} has these faults, as the status commands name them. */
+  /** In the gate, {@link QuickstartIT} kills both, and reads what the status commands say. */
   @Test
   @Tag("soak")
   @Order(Integer.MAX_VALUE) // Another test begins with a cluster in which nothing is wrong.

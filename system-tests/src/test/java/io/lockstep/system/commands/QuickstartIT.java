@@ -108,7 +108,6 @@ class QuickstartIT {
     assertThat(running()).as("running it again changes nothing").isEqualTo(processes);
 
     oneOfSeveralClustersHasToBeNamed();
-    suspendedProcessesAreNotAnswering(processes);
     mountSecond();
     killAll(processes);
     Said masterless = lockstep(List.of("cluster", "status"));
@@ -318,8 +317,12 @@ class QuickstartIT {
     Files.writeString(started, top + "\n");
   }
 
-  private void suspendedProcessesAreNotAnswering(Map<String, ProcessIdentity> processes)
-      throws Exception {
+  /** In the gate, BadInputIT and DoctorIT suspend a storage daemon. */
+  @Test
+  @Tag("soak")
+  void suspendedProcessesAreNotAnswering() throws Exception {
+    assertThat(quickstart().exitCode()).isZero();
+    Map<String, ProcessIdentity> processes = running();
     List<String> suspended = List.of("master", "mount");
     signal("-STOP", processes.get("master"));
     signal("-STOP", processes.get("mount"));

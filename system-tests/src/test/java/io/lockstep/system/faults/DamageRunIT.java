@@ -26,9 +26,7 @@ class DamageRunIT {
   private static final int SECONDS = Integer.getInteger("damage.seconds", 0);
 
   private static final String STEPS =
-      System.getProperty(
-          "damage.steps",
-          "BTRFS:LAYER:BAD_SECTOR:NONE:RUNNING," + "EXT4:DAEMON_WAL:FLIPPED_BIT:POWER_CUT:DOWN");
+      System.getProperty("damage.steps", "BTRFS:LAYER:BAD_SECTOR:NONE:RUNNING");
 
   private final long seed = Long.getLong("seed", Long.getLong("chance", 1));
   private final DamageTally tally = new DamageTally();

@@ -117,7 +117,8 @@ class WatcherIT extends ClusterCase {
     try {
       String empty = "on b, .*(size is 0,|page at 0 has 0 bytes)";
       Said said =
-          watch(here, mutant, List.of("--seed=1", "--seconds=45", "--shrink=0", "--only=" + empty));
+          watch(
+              here, mutant, List.of("--seed=26", "--seconds=45", "--shrink=0", "--only=" + empty));
       assertThat(said.out()).as(said.err()).containsPattern("WRONG in seed .*" + empty);
       cluster.checkPlanted(MUTANT);
     } finally {

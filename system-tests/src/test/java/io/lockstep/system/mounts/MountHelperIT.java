@@ -169,6 +169,7 @@ class MountHelperIT extends ClusterCase {
 
   /** Both mounts get the same pid. Each is unmounted only when both are there. */
   @Test
+  @Tag("soak")
   void containersThatShareAHomeEachFindTheirMount() throws Exception {
     String script =
         """

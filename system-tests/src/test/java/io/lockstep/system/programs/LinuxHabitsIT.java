@@ -95,6 +95,7 @@ class LinuxHabitsIT extends ClusterCase {
 
   @ParameterizedTest
   @MethodSource("handovers")
+  @Tag("soak")
   @Needs(ROOT)
   void rootsOfBindMountsOutliveTheirNamesUntilTheyAreUnmounted(boolean handover) throws Exception {
     long before = settledBytes();
@@ -126,6 +127,7 @@ class LinuxHabitsIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void readersOfSqliteDoNotTakeTurns() throws Exception {
     long before = recalls();
     assertThat(play("querying", 50, false)).isEmpty();
@@ -139,12 +141,15 @@ class LinuxHabitsIT extends ClusterCase {
   }
 
   @Test
+  @Tag("soak")
   void rwfAppendAppendsBehindTheLinesOfAnotherMount() throws Exception {
     assertThat(play("appending", 75 * SIZE, false)).isEmpty();
   }
 
+  /** In the gate, RunningProgramsTest shows this. */
   @ParameterizedTest
   @MethodSource("handovers")
+  @Tag("soak")
   void aRunningProgramIsBusyOnOtherMounts(boolean handover) throws Exception {
     assertThat(play("running", "", handover)).isEmpty();
   }

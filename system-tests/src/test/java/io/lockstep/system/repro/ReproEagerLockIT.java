@@ -14,9 +14,9 @@ import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the reproduction of GlusterFS's issue 4425 as a user runs it, each variant on a cluster of
- * its own.
+ * its own. In the gate, LeaseHolderIT looks for stale leases after such a load.
  */
-@Tag("long")
+@Tag("soak")
 @Needs(FUSE)
 class ReproEagerLockIT {
   private static Said repro(String variant) throws Exception {
@@ -36,7 +36,6 @@ class ReproEagerLockIT {
 
   /** This variant has the bug. In the gate, EagerLockExplorerTest has the same mutant. */
   @Test
-  @Tag("soak")
   void afrBeforeItsFixLeavesALockThatBlocksAThirdMount() throws Exception {
     Said said = repro("afr-before");
     assertThat(said.exitCode()).as(said.err()).isEqualTo(1);

@@ -320,10 +320,13 @@ class SnapshotIT extends ClusterCase {
     return count;
   }
 
-  /** Two branches of one volume, each read back through a mount after a revert to it. */
+  /**
+   * Two branches of one volume, each read back through a mount after a revert to it. In the gate,
+   * WaysBackIT reverts and goes forward again.
+   */
   @Order(Integer.MAX_VALUE) // The other tests need the first daemons.
   @Test
-  @Tag("long")
+  @Tag("soak")
   void revertGoesBackAndForwardAgain() throws Exception {
     String volume = "branches";
     cluster.createVolume(volume, 3);

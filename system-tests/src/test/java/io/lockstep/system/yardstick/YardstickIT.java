@@ -38,11 +38,9 @@ class YardstickIT {
 
   private static final List<Habit> ALL = List.of(Habit.values());
 
-  /** Outside the soak, two scenes leave out the programs that make the most calls. */
+  /** Without the programs that make the most calls. */
   private static final List<Habit> LIGHT =
-      RANDOM_SCENES > 0
-          ? ALL
-          : ALL.stream().filter(habit -> habit != Habit.GIT && habit != Habit.DPKG).toList();
+      ALL.stream().filter(habit -> habit != Habit.GIT && habit != Habit.DPKG).toList();
 
   private static final String NO_SYNC = "";
   private static final String SYNCFS = "sync -f .";
@@ -86,17 +84,19 @@ class YardstickIT {
     }
   }
 
+  /** Without random scenes, one power cut is all. The simulator has the other faults. */
   private static List<Scene> scenes() {
+    if (RANDOM_SCENES == 0) {
+      return List.of(new Scene(Fault.POWER, SYNCFS, LIGHT, SEED + 1));
+    }
     List<Scene> scenes =
         new ArrayList<>(
             List.of(
-                new Scene(Fault.OUTAGE, NO_SYNC, LIGHT, SEED),
+                new Scene(Fault.OUTAGE, NO_SYNC, ALL, SEED),
                 new Scene(Fault.FULL, NO_SYNC, ALL, SEED),
                 new Scene(Fault.POWER, NO_SYNC, ALL, SEED),
-                new Scene(Fault.POWER, SYNCFS, LIGHT, SEED + 1)));
-    if (RANDOM_SCENES > 0) {
-      scenes.add(new Scene(Fault.FULL, SYNCFS, ALL, SEED + 1));
-    }
+                new Scene(Fault.POWER, SYNCFS, ALL, SEED + 1),
+                new Scene(Fault.FULL, SYNCFS, ALL, SEED + 1)));
     Random random = new Random(SEED);
     for (int i = 0; i < RANDOM_SCENES; i++) {
       scenes.add(randomScene(FAULTS.get(i % FAULTS.size()), random));
