@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 import javax.tools.FileObject;
 import javax.tools.ForwardingJavaFileManager;
@@ -37,6 +38,15 @@ final class Sources {
 
   /** Stays open, so that the jars of the class path are indexed only once. */
   static final JavaFileManager FILES = JAVAC.getStandardFileManager(null, null, null);
+
+  private record Listing(
+      JavaFileManager.Location location,
+      String packageName,
+      Set<JavaFileObject.Kind> kinds,
+      boolean recurse) {}
+
+  /** Each compilation lists the same large packages, which do not change while tests run. */
+  private static final Map<Listing, Iterable<JavaFileObject>> LISTINGS = new HashMap<>();
 
   private Sources() {}
 
@@ -83,6 +93,17 @@ final class Sources {
 
     Output() {
       super(FILES);
+    }
+
+    @Override
+    public Iterable<JavaFileObject> list(
+        Location location, String packageName, Set<JavaFileObject.Kind> kinds, boolean recurse)
+        throws IOException {
+      Listing listing = new Listing(location, packageName, Set.copyOf(kinds), recurse);
+      if (!LISTINGS.containsKey(listing)) {
+        LISTINGS.put(listing, super.list(location, packageName, kinds, recurse));
+      }
+      return LISTINGS.get(listing);
     }
 
     @Override
