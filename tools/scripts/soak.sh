@@ -7,6 +7,8 @@ soak_options=(-DexcludedGroups=none -Dtest.bounds=true
   -Dtest.forks=1 -Dtest.heap="$(nproc)g"
   # Both compilers of the JVM, as in production.
   -Dtest.compiler=-XX:+TieredCompilation
+  # Production must pass each seed that has found a mutant.
+  -Dsearch.controls=true
   # Seeds that the gate has fixed, so that a commit has one verdict.
   -Dchance="$(date +%s)")
 

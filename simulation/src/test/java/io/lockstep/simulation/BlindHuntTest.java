@@ -12,8 +12,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Measures the hunt: it must find past bugs, one at a time, with no hint. A bug counts only if it
- * fails a seed that production passes.
+ * Measures the hunt: it must find past bugs, one at a time, with no hint. In the soak, a bug counts
+ * only if it fails a seed that production passes.
  */
 @Tag("long")
 class BlindHuntTest {

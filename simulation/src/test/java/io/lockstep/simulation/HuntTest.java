@@ -11,12 +11,12 @@ import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,19 +38,25 @@ class HuntTest {
     return Seeds.of(workload).and(Recipe::hasShippedSettings);
   }
 
-  /** One seed for each feature that neither the seeds of the workloads nor an earlier one has. */
+  /** A few short seeds that together have each feature that the seeds of the workloads lack. */
   static List<Long> seedsOfOtherFeatures() {
     Set<Feature> missing = EnumSet.allOf(Feature.class);
     for (Workload workload : Workload.values()) {
       missing.removeAll(Swarm.recipe(shipped(workload).firstSeed()).features());
     }
-    // The first seed of a rare feature often has common ones, too.
-    List<Long> seeds =
+    List<Recipe> candidates =
         missing.stream()
-            .map(feature -> Seeds.with(feature).firstSeed())
-            .sorted(Comparator.reverseOrder())
-            .collect(Collectors.toCollection(ArrayList::new));
-    seeds.removeIf(seed -> !missing.removeAll(Swarm.recipe(seed).features()));
+            .flatMap(feature -> Seeds.with(feature).atMost(10).stream().mapToObj(Swarm::recipe))
+            .toList();
+    Comparator<Recipe> byNewFeaturesInARound =
+        Comparator.comparingDouble(
+            recipe -> (double) missing.stream().filter(recipe::has).count() / recipe.rounds());
+    List<Long> seeds = new ArrayList<>();
+    while (!missing.isEmpty()) {
+      Recipe best = Collections.max(candidates, byNewFeaturesInARound);
+      seeds.add(best.seed());
+      missing.removeAll(best.features());
+    }
     return seeds;
   }
 
@@ -69,7 +75,7 @@ class HuntTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void stormsHappenWhileApplicationsWork() {
     List<Simulation.Result> results =
         Seeds.where(recipe -> recipe.faults().contains(Fault.STORM)).atMost(3).stream()

@@ -19,7 +19,11 @@ class MovesTest {
     return new Simulation(seed, 400, Variants.production().withMoves(rules), faults);
   }
 
-  private static void assertSurvives(int seeds) {
+  /** In the gate, {@link HuntTest} has a seed with moves. */
+  @Test
+  @Tag("soak")
+  void repairsAndMovesSurviveFaults() {
+    int seeds = 40;
     int moved = 0;
     for (long seed = 1; seed <= seeds; seed++) {
       Simulation simulation =
@@ -28,18 +32,6 @@ class MovesTest {
       moved += simulation.moved();
     }
     assertThat(moved).isGreaterThan(seeds);
-  }
-
-  @Test
-  @Tag("long")
-  void repairsAndMovesSurviveFaults() {
-    assertSurvives(1);
-  }
-
-  @Test
-  @Tag("soak")
-  void repairsAndMovesSurviveManyFaults() {
-    assertSurvives(40);
   }
 
   @Test

@@ -57,9 +57,9 @@ class ProtocolMutantsTest {
   }
 
   /**
-   * Returns how many seeds it took until the mutant was noticed. A seed counts only if production
-   * passes it under the same faults. A mark that is left at the end is no proof, because production
-   * leaves one now and then, too.
+   * Returns how many seeds it took until the mutant was noticed. With {@link Seeds#CONTROLS}, a
+   * seed counts only if production passes it under the same faults. A mark that is left at the end
+   * is no proof, because production leaves one now and then, too.
    */
   private int seedsUntilNoticed(Mutant mutant) {
     for (int seed = mutant.from(); seed < mutant.from() + SEEDS_MAX; seed++) {
@@ -69,9 +69,7 @@ class ProtocolMutantsTest {
               ? problems(run, mutant.variants().get())
               : mutant.patch().call(() -> problems(run, Variants.production()));
       boolean noticed = found.stream().anyMatch(problem -> !problem.startsWith("mark left"));
-      if (noticed
-          && productionPasses.computeIfAbsent(
-              run, same -> problems(run, Variants.production()).isEmpty())) {
+      if (noticed && (!Seeds.CONTROLS || passesWithoutMutant(run))) {
         if (seed != mutant.from()) {
           Seeds.tellOutdated(mutant.change(), mutant.from(), seed);
         }
@@ -79,6 +77,11 @@ class ProtocolMutantsTest {
       }
     }
     return 0;
+  }
+
+  private boolean passesWithoutMutant(Run run) {
+    return productionPasses.computeIfAbsent(
+        run, _ -> problems(run, Variants.production()).isEmpty());
   }
 
   private static List<String> problems(Run run, Variants variants) {

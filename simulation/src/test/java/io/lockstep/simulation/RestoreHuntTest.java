@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The hunt finds wrong rules of a restore, in seeds that production passes. */
+/** The hunt finds wrong rules of a restore. */
 class RestoreHuntTest {
 
   enum Mutant {

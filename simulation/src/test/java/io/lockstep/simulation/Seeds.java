@@ -22,6 +22,12 @@ import java.util.stream.LongStream;
  * holds. Immutable.
  */
 record Seeds(Predicate<Recipe> kind, long first, int triesMax, Pattern symptom) {
+  /**
+   * Whether production also runs the seed that has found a mutant. That takes longer than the find,
+   * so only the soak does it. The gate has seeds of production for each workload and feature.
+   */
+  static final boolean CONTROLS = Boolean.getBoolean("search.controls");
+
   /** Many searches end at the same few seeds. */
   private static final Map<Long, Simulation.Result> PRODUCTION = new ConcurrentHashMap<>();
 
@@ -87,7 +93,7 @@ record Seeds(Predicate<Recipe> kind, long first, int triesMax, Pattern symptom) 
         .isTrue();
   }
 
-  /** Whether a seed fails with the bug. Production must pass that seed. */
+  /** Whether a seed fails with the bug. With {@link #CONTROLS}, production must pass that seed. */
   boolean find(Object bug, LongFunction<List<String>> problemsWithBug) {
     PrimitiveIterator.OfLong seeds = stream().iterator();
     for (int tries = 1; seeds.hasNext(); tries++) {
@@ -100,7 +106,9 @@ record Seeds(Predicate<Recipe> kind, long first, int triesMax, Pattern symptom) 
         if (tries > 1) {
           tellOutdated(bug, first, seed);
         }
-        assertPasses(seed);
+        if (CONTROLS) {
+          assertPasses(seed);
+        }
         return true;
       }
     }

@@ -136,12 +136,14 @@ class TreesTest {
         if (seed != from) {
           Seeds.tellOutdated("its mutant", from, seed);
         }
-        int found = seed;
-        assertThat(
-                PRODUCTION.computeIfAbsent(
-                    List.of(seed, faults), run -> problems(found, faults, Variants.production())))
-            .as("production, seed %d", seed)
-            .isEmpty();
+        if (Seeds.CONTROLS) {
+          int found = seed;
+          assertThat(
+                  PRODUCTION.computeIfAbsent(
+                      List.of(seed, faults), run -> problems(found, faults, Variants.production())))
+              .as("production, seed %d", seed)
+              .isEmpty();
+        }
         return;
       }
     }

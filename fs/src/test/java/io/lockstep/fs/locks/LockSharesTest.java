@@ -40,7 +40,7 @@ class LockSharesTest extends LockCase {
   }
 
   @Test
-  @Tag("long")
+  @Tag("soak")
   void userWithAllItsLocksLeavesSomeAndCanUnlock() {
     long files = 0;
     while (ask(GREEDY, whole(++files, 1), LOCK_WRITE).equals(List.of(ErrorCode.OK))) {

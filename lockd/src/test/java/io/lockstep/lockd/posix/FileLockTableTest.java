@@ -268,6 +268,7 @@ class FileLockTableTest {
   }
 
   @Test
+  @Tag("soak")
   void thirdSessionGetsALockBesideTwoThatTakeAllTheyCan() {
     table = new FileLockTable(FileLockLimits.of(Times.DEFAULT));
     table.onStarted(List.of(), nowNs);

@@ -314,6 +314,7 @@ class GreedyClientTest {
   }
 
   @Test
+  @Tag("soak")
   void copiesOfOneVolumeLeaveRoomForThoseOfAnother() {
     long flooded = fileInSnapshot("own");
     long quiet = fileInSnapshot("other");

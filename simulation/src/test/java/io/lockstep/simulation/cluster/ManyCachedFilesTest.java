@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 /** A data set of small files stays cached as far as the heaps allow (P20). */
 @Tag("long")
 class ManyCachedFilesTest extends ReadersCase {
-  private static final int FILES = 12_000;
+  /** More than the smallest heap keeps. */
+  private static final int FILES = Integer.getInteger("cached.files", 4_500);
 
   private long directory;
 
@@ -50,7 +51,7 @@ class ManyCachedFilesTest extends ReadersCase {
     cluster.masters().nodes().get(0).host().crash();
     cluster.masters().nodes().get(0).start();
     pass(12);
-    assertThat(sent).containsEntry(BodyCase.RECLAIM_LEASES, 24);
+    assertThat(sent).containsEntry(BodyCase.RECLAIM_LEASES, Math.ceilDiv(FILES, 512));
     assertThat(pages.size()).isEqualTo(FILES);
   }
 

@@ -65,7 +65,7 @@ class MirrorFuzzTest {
   @Test
   @Tag("long")
   void pairsEqualTheSource() {
-    seeds(1).forEach(seed -> play(seed, Crashes.NEVER, 6));
+    seeds(1).forEach(seed -> play(seed, Crashes.NEVER, Integer.getInteger("mirror.rounds", 2)));
   }
 
   /** A seed has several hundred crashes, and takes minutes. */

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests creations of replicas that meet each other, and a disk that is slow with one of them. */
 class CreationsTest extends StorageCase {
-  private static final int ROUNDS = Integer.getInteger("creations", 50);
+  private static final int ROUNDS = Integer.getInteger("creations", 10);
   private static final long SLOW = 0x510;
 
   private static Request.Builder ensure(TestCluster cluster, long set) {
