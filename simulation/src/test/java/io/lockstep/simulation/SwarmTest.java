@@ -17,6 +17,7 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.assertj.core.api.Assertions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -68,6 +69,7 @@ class SwarmTest {
 
   @ParameterizedTest
   @FieldSource("FIRST")
+  @Tag("long")
   void eachAllowedPairMeetsAndNoOther(long first) {
     Set<List<Enum<?>>> met = new HashSet<>();
     for (Recipe recipe : recipes(first, SEEDS)) {
@@ -104,6 +106,7 @@ class SwarmTest {
   }
 
   @Test
+  @Tag("long")
   void featureThatHidesBehindTheSizeOfTheSeedIsCaught() {
     Patch.of(
             Swarm.class,

@@ -30,6 +30,7 @@ class TreesTest {
   private static final Map<List<Object>, List<String>> PRODUCTION = new HashMap<>();
 
   @Test
+  @Tag("long")
   void nothingIsViolatedUnderFaults() {
     int changes = 0;
     int faults = 0;

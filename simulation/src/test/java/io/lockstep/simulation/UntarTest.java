@@ -53,6 +53,7 @@ class UntarTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void whatIsLeftIsAPrefixWithAllThatWasSynced(Blow blow) {
     int withLosses = 0;
     for (int seed = 1; seed <= SEEDS; seed++) {

@@ -44,6 +44,7 @@ class StoredLogTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"2944d894", "f86f8d20"})
+  @Tag("long")
   void replayGivesTheStoredCheckpoint(String release) throws Exception {
     // The leader may have deleted the entries before its checkpoint.
     replays(release, "master[^/]*", "master-3", 200);

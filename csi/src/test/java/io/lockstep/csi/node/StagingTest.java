@@ -11,6 +11,7 @@ import io.lockstep.tools.records.ReadyFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,6 +42,7 @@ class StagingTest {
   }
 
   @Test
+  @Tag("long")
   void repeatedUnstagingWaitsForAProcessThatStillWrites(@TempDir Path state) throws Exception {
     Staging staging = new Staging(state, null, null);
     Path point = Files.createDirectory(state.resolve("point"));

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,6 +25,7 @@ class KeeperScriptTest {
 
   /** Here the keeper has patience for 1 s, and does not start a second successor. */
   @Test
+  @Tag("long")
   void waitsForASuccessorThatWaitsForAMaster(@TempDir Path directory) throws Exception {
     String script = script().replace("ticks_max=300 starts_max=3", "ticks_max=10 starts_max=1");
     String program =

@@ -62,6 +62,7 @@ class LockSharesTest extends LockCase {
   }
 
   @Test
+  @Tag("long")
   void userWithAllItsWaitersLeavesSomeAndCanUnlock() {
     ask(GREEDY, whole(FILE, 1), LOCK_WRITE);
     long owner = 1;
@@ -78,6 +79,7 @@ class LockSharesTest extends LockCase {
   }
 
   @Test
+  @Tag("long")
   void longWaitHoldsUpNoOtherLock() {
     ask(GREEDY, whole(FILE, 1), LOCK_WRITE);
     List<ErrorCode> waiting = ask(GREEDY, whole(FILE, 2), LOCK_WRITE);

@@ -25,6 +25,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -117,6 +118,7 @@ class MountedSnapshotTest {
   }
 
   @Test
+  @Tag("long")
   void bytesFromAnOldEpochAreNotKeptAhead() throws Outcome {
     readAheadAtAnOldEpoch();
     Patch.of("io.lockstep.fs.snapshots.SnapshotTree", "!wasCurrent.test(now.getEpoch())", "false")

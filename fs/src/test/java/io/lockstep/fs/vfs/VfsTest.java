@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the {@link Vfs} with the real namespace in memory. */
@@ -259,6 +260,7 @@ class VfsTest {
   }
 
   @Test
+  @Tag("long")
   void listingsThatLoseTheirPagesMissAndRepeatNoName() throws Outcome {
     List<String> staying = new ArrayList<>();
     for (int i = 0; i < 1200; i++) {

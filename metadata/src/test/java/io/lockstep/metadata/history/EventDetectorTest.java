@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What the history says about faults, and what it leaves out. */
@@ -90,6 +91,7 @@ class EventDetectorTest extends HistoryCase {
   }
 
   @Test
+  @Tag("long")
   void plannedRebootsAreNoRelapsesAndCrashesAre() {
     volumes.add(volume(1, "RW RW RW"));
     for (int i = 0; i < 12; i++) {

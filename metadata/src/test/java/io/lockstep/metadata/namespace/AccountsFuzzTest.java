@@ -64,6 +64,7 @@ final class AccountsFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void everyAccountEqualsARecountAfterEachEntry() {
     long first = Long.getLong("seed", 1);
     Set<String> met = new TreeSet<>();

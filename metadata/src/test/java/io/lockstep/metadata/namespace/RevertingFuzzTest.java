@@ -47,6 +47,7 @@ final class RevertingFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void revertIsAllOrNothingAndEverySnapshotStays() {
     long first = Long.getLong("seed", 1);
     Set<Phase> met = EnumSet.of(Phase.NONE, Phase.UNRECOGNIZED);

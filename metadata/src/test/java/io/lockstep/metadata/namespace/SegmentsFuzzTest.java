@@ -55,6 +55,7 @@ class SegmentsFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void snapshotsRevertsAndClonesKeepEveryPieceAndLeakNone() {
     for (int seed = 0; seed < RUNS; seed++) {
       volume = newVolume();

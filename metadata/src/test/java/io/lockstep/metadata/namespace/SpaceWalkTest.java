@@ -183,6 +183,7 @@ class SpaceWalkTest {
   }
 
   @Test
+  @Tag("long")
   void deepTreeCountsWholeAndKeepsOnlyItsUpperLevels() {
     long here = volume.root;
     for (int depth = 0; depth < 6000; depth++) {

@@ -181,6 +181,7 @@ class FlushedEntriesTest {
 
   /** Otherwise, a restart would let this master vote again in term 4. */
   @Test
+  @Tag("long")
   void lateWriteOfAnElectionDoesNotReplaceAVote() throws IOException {
     try (LoneMaster lone = LoneMaster.follower()) {
       lone.machine.pauseBefore("persistMetadata");

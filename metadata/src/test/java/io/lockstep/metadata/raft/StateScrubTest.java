@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +37,7 @@ class StateScrubTest {
     "false,MANIFEST,FLIPPED",
     "false,.sst,LOST"
   })
+  @Tag("long")
   void damageIsFoundWithinADay(boolean live, String file, Injury.Kind kind) throws IOException {
     try (TestMaster master = withThreeTables()) {
       master.scrubFor(TimeUnit.HOURS.toNanos(1));

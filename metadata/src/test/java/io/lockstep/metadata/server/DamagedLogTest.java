@@ -22,6 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -100,6 +101,7 @@ class DamagedLogTest {
   }
 
   @Test
+  @Tag("long")
   void entryThatWasNeverFinishedIsCutOff() throws Exception {
     forgetTheLastEntries();
     damage(10_000, 10_000, 0);

@@ -121,6 +121,7 @@ class GreedyClientTest {
   }
 
   @Test
+  @Tag("long")
   void mountOfAFullClientGetsItsNextSession() {
     long former = open(greedy, opening("own", LONG_PATH).setMount(5)).getSession().getSession();
     assertThat(codes(flood(opening("own", LONG_PATH)))).contains(ErrorCode.RESOURCE_BUSY);
@@ -183,6 +184,7 @@ class GreedyClientTest {
   }
 
   @Test
+  @Tag("long")
   void mountWithTooManyOpenFilesAloneGetsErrors() {
     SessionReply full = master.result(sendAsSecret(opening("own", "/m").setPredecessors(1)));
     long session = full.getSession();

@@ -19,6 +19,7 @@ import java.io.ByteArrayOutputStream;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,6 +28,7 @@ class RestoredSetsTest {
   @TempDir private Path directory;
 
   @Test
+  @Tag("long")
   void comparisonGoesOnWhereItHasFailed() throws Exception {
     ByteArrayOutputStream backup = new ByteArrayOutputStream();
     SetConfigMessage config;

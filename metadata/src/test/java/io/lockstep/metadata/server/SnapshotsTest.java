@@ -24,6 +24,7 @@ import io.lockstep.wire.message.VolumeSnapshotsRecord;
 import io.lockstep.wire.message.Walk;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests how the master makes, shows and deletes snapshots. */
@@ -84,6 +85,7 @@ class SnapshotsTest {
   }
 
   @Test
+  @Tag("long")
   void snapshotIsReadyWhenItsBytesAreDurable() {
     Attributes file = file(session, "f");
     master.daemons.get(1).dirty(file.getSet(), file.getInode(), new Token(1, 1), 1, 100);
@@ -194,6 +196,7 @@ class SnapshotsTest {
   }
 
   @Test
+  @Tag("long")
   void scheduleThatKeepsFewerMakesRoomInAFullVolume() {
     int max = SnapshotOperations.SNAPSHOTS_MAX;
     assertThat(schedule(1, max - 1)).isEqualTo(ErrorCode.OK);

@@ -15,6 +15,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -76,6 +77,7 @@ class ReplicationClientStressTest {
   }
 
   @Test
+  @Tag("long")
   void eachThreadReadsItsLastWriteThroughTheOtherMount() throws Exception {
     openOnTwoMounts();
     inThreads((thread, random) -> {

@@ -12,6 +12,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -96,6 +97,7 @@ class KernelCacheTest {
   }
 
   @Test
+  @Tag("long")
   void stopTellsOfACallThatIsStillWithTheKernel() throws Exception {
     drop(1, WRITE);
     Await.until("three calls", () -> calls.size() >= 3);

@@ -286,6 +286,7 @@ class UnsyncedWritesTest {
   }
 
   @Test
+  @Tag("long")
   void unsentWritesOfAKilledProcessLockLaterDescriptorsOut() throws IOException {
     cutPower();
     succeed(request(writer, () -> files().write(writer, offset(), ByteBuffer.allocate(9), false)));

@@ -173,6 +173,7 @@ class AccountLimitsTest {
   }
 
   @Test
+  @Tag("long")
   void tarFarFromItsLimitsNeedsNoMoreEntriesOrMessages() {
     List<Map<String, Long>> costs = new ArrayList<>();
     for (boolean limited : List.of(false, true)) {

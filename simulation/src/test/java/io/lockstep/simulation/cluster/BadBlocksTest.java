@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -172,6 +173,7 @@ class BadBlocksTest implements AutoCloseable {
   /** The page cache shows the right bytes, but will never write them. */
   @ParameterizedTest
   @CsvSource({"0, false", "0, true", LAST + ", false", LAST + ", true"})
+  @Tag("long")
   void repairWhoseSyncFailsIsRepeated(int offset, boolean killed) throws IOException {
     harm(victim, offset == LAST ? Harm.UNREADABLE : Harm.FLIPPED, offset);
     syncDisk();
@@ -256,6 +258,7 @@ class BadBlocksTest implements AutoCloseable {
   /** A member stays in step if most others have refused the write, too. */
   @ParameterizedTest
   @ValueSource(ints = {SIZE, LAST})
+  @Tag("long")
   void lastBlockIsNotLeftAHoleOnFullDisks(int offset) throws IOException {
     harm(victim, Harm.UNREADABLE, LAST);
     disk.badSectorNs(0);

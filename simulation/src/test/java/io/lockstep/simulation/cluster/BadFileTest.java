@@ -10,6 +10,7 @@ import io.lockstep.simulation.explore.RepairVariant;
 import io.lockstep.storage.heal.HealRules;
 import io.lockstep.wire.message.Request;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -118,6 +119,7 @@ class BadFileTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void badSourceStopsNoOtherFileAndCostsNoGoodCopy(SmallFiles small) {
     try (ImageCase image = sourceCannotRead(small.variants())) {
       image.write(SMALL, 0, BLOCK, true);
@@ -139,6 +141,7 @@ class BadFileTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void keepingACopyThatMissedASyncIsCaught(SmallFiles small) {
     HealRules mutant =
         new HealRules() {

@@ -6,6 +6,7 @@ import io.lockstep.core.ErrorCode;
 import io.lockstep.fs.behind.BehindRules;
 import io.lockstep.fs.vfs.KernelCacheTimeouts;
 import io.lockstep.wire.message.Request.BodyCase;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests what happens to changes written behind when their session ends (P18). */
@@ -45,6 +46,7 @@ class BehindLossTest extends BehindCase {
   }
 
   @Test
+  @Tag("long")
   void holderThatIgnoresARecallLosesItsSession() {
     // The next session of a hard mount inherits the delegation: see ReturnScenes.holdsUpAReader.
     start(Variants.production().withCallTimeouts());

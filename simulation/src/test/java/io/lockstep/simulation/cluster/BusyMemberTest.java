@@ -206,6 +206,7 @@ class BusyMemberTest {
   }
 
   @Test
+  @Tag("long")
   void manyStreamsShareThePlacesOfTheRelay() {
     try (Crowd crowd = new Crowd(12)) {
       crowd.slowDisks = true;

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests a mount that goes through a directory while another mount changes its entries (P14). */
@@ -41,6 +42,7 @@ class ChangingDirectoryTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void listedFilesNeedNoMessageWhileOthersAreAdded() {
     start();
     for (int i = 0; i < FILES; i++) {
@@ -65,6 +67,7 @@ class ChangingDirectoryTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void everyChangeIsSeenAtOnceThoughNoticesAreLostAndAnswersLate() {
     start();
     Random random = new Random(Long.getLong("seed", 1));

@@ -94,6 +94,7 @@ class CompactionTest {
   }
 
   @Test
+  @Tag("long")
   void startFindsWhatAnEarlierRunHasLeft() {
     try (VersionsCase image = scattered(3)) {
       deleteSnapshots(image);
@@ -107,6 +108,7 @@ class CompactionTest {
   }
 
   @Test
+  @Tag("long")
   void wrongBlockIsRepairedInsteadOfMoved() {
     try (VersionsCase image = scattered(3)) {
       deleteSnapshots(image);

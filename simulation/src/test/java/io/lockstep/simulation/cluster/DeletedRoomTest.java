@@ -95,6 +95,7 @@ class DeletedRoomTest {
   }
 
   @Test
+  @Tag("long")
   void healThatCannotFinishTakesNoRoom() {
     healsBesideADeletedVolume(16);
     pass(30);

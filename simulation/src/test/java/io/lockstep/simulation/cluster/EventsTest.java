@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The history of a cluster with three masters and four disks. */
@@ -110,6 +111,7 @@ class EventsTest {
   }
 
   @Test
+  @Tag("long")
   void electionWhileAllDisksAreDownIsNoStandstill() {
     pass(15);
     cluster.storages().forEach(node -> node.kill(false));

@@ -51,6 +51,7 @@ class FormerMemberRepairTest implements AutoCloseable {
   }
 
   @Test
+  @Tag("long")
   void checkerReportsAReplicaThatStays() {
     interruptRepair(dropAMember());
 

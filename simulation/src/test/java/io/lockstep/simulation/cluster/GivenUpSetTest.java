@@ -25,6 +25,7 @@ class GivenUpSetTest {
   private static final int PIECES = 8;
 
   @Test
+  @Tag("long")
   void fileThatWasUsedWithoutItsSegmentsStaysAsItWas() {
     try (Scene scene = new Scene()) {
       List<String> used = scene.useWithoutOther();
@@ -36,6 +37,7 @@ class GivenUpSetTest {
   }
 
   @Test
+  @Tag("long")
   void segmentsInTheSetOfTheFirstPieceReturnWithIt() {
     try (Scene scene = new Scene()) {
       assertThat(scene.useWithoutOther().subList(1, PIECES)).as("its own segments").contains("x");
@@ -43,6 +45,7 @@ class GivenUpSetTest {
   }
 
   @Test
+  @Tag("long")
   void laterRestoresBringNoOldBytesBack() {
     try (Scene scene = new Scene()) {
       scene.useWithoutOther();
@@ -60,6 +63,7 @@ class GivenUpSetTest {
   }
 
   @Test
+  @Tag("long")
   void laterRestoreKeepsWhatTheSetHasGotSinceItsReturn() {
     try (Scene scene = new Scene()) {
       scene.useWithoutOther();
@@ -73,6 +77,7 @@ class GivenUpSetTest {
   }
 
   @Test
+  @Tag("long")
   void laterRestoreMayMeetTheSetsInAnotherOrder() {
     try (Scene scene = new Scene()) {
       Runnable backup = scene.backUp();
@@ -88,6 +93,7 @@ class GivenUpSetTest {
   }
 
   @Test
+  @Tag("long")
   void segmentThatIsAddedWhileItsSetReturnsKeepsItsWrite() {
     try (Scene scene = new Scene()) {
       long gap = scene.useWithoutOther().indexOf(".") * (long) Limits.BLOCK_BYTES;

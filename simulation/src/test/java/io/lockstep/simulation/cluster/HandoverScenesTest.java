@@ -205,6 +205,7 @@ class HandoverScenesTest extends BehindCase {
   }
 
   @Test
+  @Tag("long")
   void unpackingCostsWhatItDoesOnAPlainMount() {
     Cost plain = costOfUnpacking(Variants.production());
     close();

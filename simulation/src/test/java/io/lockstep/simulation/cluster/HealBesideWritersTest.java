@@ -90,6 +90,7 @@ class HealBesideWritersTest {
   }
 
   @Test
+  @Tag("long")
   void filesThatAreCreatedMeanwhileAreNotVisited() {
     try (Scene scene = new Scene()) {
       Delays.Delay heal = scene.healAfter(program -> scene.create(program, OLD_FILES));
@@ -116,6 +117,7 @@ class HealBesideWritersTest {
 
   /** The simulator cannot sync a whole disk, so this counts only the flushes of the marks. */
   @Test
+  @Tag("long")
   void smallFilesShareTheirFlushes() {
     try (Scene scene = new Scene()) {
       scene.end(scene.healAfter(program -> scene.create(program, OLD_FILES)));

@@ -88,6 +88,7 @@ class LateWorkTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void readersStayRight(Scene scene) {
     scene.run();
   }

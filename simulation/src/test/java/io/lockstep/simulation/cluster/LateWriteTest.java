@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -71,6 +72,7 @@ class LateWriteTest {
 
   @ParameterizedTest
   @EnumSource(names = {"BROKEN", "SLOW"})
+  @Tag("long")
   void hardMountFinishesItsWrite(Path path) {
     start(Variants.production());
     assertThat(writeAcrossAnOutage(path)).isEqualTo(ErrorCode.OK);
@@ -78,6 +80,7 @@ class LateWriteTest {
   }
 
   @Test
+  @Tag("long")
   void hardMountSparesNewerBytes() {
     start(Variants.production());
     assertThat(overwriteBeforeALateWrite()).isEqualTo("theirs");

@@ -18,6 +18,7 @@ import io.lockstep.storage.marks.ObjectMarks;
 import io.lockstep.wire.message.Request;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -58,6 +59,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void otherFilesGoOnAndTheObjectIsFetchedOnceTheCauseIsGone() {
     try (ImageCase image = twoMissIt(Variants.production())) {
       SetConfig config = image.cluster.masters().config();
@@ -83,6 +85,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void badSourceDoesNotKeepTheOthersOut() {
     try (ImageCase image = new ImageCase(Variants.production(), MIB)) {
       image.storage(3).kill(false);
@@ -101,6 +104,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void memberThatMissesTheObjectStillKnowsWhoElseIsStale() {
     try (ImageCase image = new ImageCase(Variants.production(), MIB)) {
       image.storage(3).kill(false);
@@ -121,6 +125,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void takingAMissingCopyForAHalfSettledOneIsCaught() {
     MarkRules mutant =
         new SimMarkRules() {
@@ -147,6 +152,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void forgettingAFetchInAPowerCutIsCaught() {
     HealRules mutant =
         new HealRules() {
@@ -180,6 +186,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void fetchingAnUnfinishedWriteIsCaught() {
     HealRules mutant = RepairVariant.DROPS_DIRTY_MARK.rules();
     assertThat(fetchEndsBesideAWrite(Variants.production())).isFalse();
@@ -201,6 +208,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void givingUpTheLastGoodCopyIsCaught() {
     HealRules mutant = RepairVariant.GIVES_UP_LAST_COPY.rules();
     assertThat(readsAfterItsHolderWasAway(Variants.production())).isTrue();
@@ -221,6 +229,7 @@ class MissingObjectTest {
   /** The holder is away when a healing member is sealed, which later is its only source. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("long")
   void sealOfAHealingMemberDoesNotDiscreditTheLastCopy(boolean givenUpBefore) {
     try (ImageCase image = new ImageCase(Variants.production(), MIB)) {
       image.storage(2).kill(false);
@@ -275,6 +284,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void givingUpThoughTheSourceCannotSyncIsCaught() {
     HealRules mutant = RepairVariant.TRUSTS_UNSYNCED_SOURCE.rules();
     assertThat(reopensAfterTheSourceLostWrites(Variants.production())).isTrue();
@@ -319,6 +329,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void emptyingTheLastCopyIsCaught() {
     HealRules mutant = RepairVariant.EMPTIES_UNASKED.rules();
     assertThat(readsAfterASyncOfTheLastCopyFailed(Variants.production())).isTrue();
@@ -344,6 +355,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void keepingAnEmptiedCopyIsCaught() {
     MarkRules mutant =
         new SimMarkRules() {
@@ -381,6 +393,7 @@ class MissingObjectTest {
   }
 
   @Test
+  @Tag("long")
   void confirmingAWriteWithOneGoodCopyIsCaught() {
     HealRules mutant =
         new HealRules() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lockstep.core.ErrorCode;
 import io.lockstep.fs.behind.BehindRules;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -14,6 +15,7 @@ class NoInodesTest extends BehindCase {
 
   @ParameterizedTest
   @CsvSource({"30, 30, 30", "29, 30, 31", "30, 30, 500"})
+  @Tag("long")
   void closedFilesKeepTheirBytesAndDeletingHelps(int one, int two, int three) {
     start(BehindRules.PRODUCTION);
     // The first automatic backup takes inodes, too.

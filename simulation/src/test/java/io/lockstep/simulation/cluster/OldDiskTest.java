@@ -16,6 +16,7 @@ import io.lockstep.wire.message.RegisterDaemon;
 import io.lockstep.wire.message.Request;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the storage daemons' half of P30. */
@@ -101,6 +102,7 @@ class OldDiskTest {
   }
 
   @Test
+  @Tag("long")
   void copyThatIsOlderThanTheLineageGoesToQuarantine() {
     try (RollbackCase it = new RollbackCase(2)) {
       SimDisk.Image copy = copyAndGoOn(it);

@@ -12,12 +12,14 @@ import io.lockstep.wire.message.ObjectState;
 import io.lockstep.wire.message.Request;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class OrphanMarksTest {
   private static final double ROUND_SECONDS = OrphanMarks.PAUSE_NS / 1e9 + 1;
 
   @Test
+  @Tag("long")
   void markThatTwoRoundsFindIsSettled() {
     Variants variants =
         Variants.production()

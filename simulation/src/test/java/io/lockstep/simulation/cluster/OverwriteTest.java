@@ -34,6 +34,7 @@ class OverwriteTest extends SharingCase {
   private static final String SETS = "io.lockstep.metadata.server.sets.";
 
   @Test
+  @Tag("long")
   void overwritesShareTheirEntriesAlsoUnderARoomyQuota() {
     start(2, MS);
     List<Long> inodes =

@@ -108,6 +108,7 @@ class OwnAttributesTest {
   }
 
   @Test
+  @Tag("long")
   void syncedBytesStayInTheSizeWhileALeaseEndsUnclean() {
     // A hard mount never gives up the report.
     try (SizeCase it = new SizeCase(1, 3, Variants.production().withCallTimeouts())) {

@@ -95,6 +95,7 @@ class QueuedCallsTest {
   }
 
   @Test
+  @Tag("long")
   void eachCallCrossesTheLinkOnce() {
     try (Links links = new Links()) {
       links.it.second.run(file -> {});

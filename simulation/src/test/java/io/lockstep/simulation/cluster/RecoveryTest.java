@@ -29,6 +29,7 @@ class RecoveryTest {
   }
 
   @Test
+  @Tag("long")
   void powerCutCostsWhatWasWritten() {
     // For the vote, each member reads each range once more. A real one has it in its cache by then.
     assertCheap(5 + 3, image -> {}, ImageCase::cutPower);
@@ -75,6 +76,7 @@ class RecoveryTest {
   }
 
   @Test
+  @Tag("long")
   void slowSettlingOutlastsAnyDeadlineAndHoldsUpNoOtherFile() {
     try (ImageCase image = slowToSettle(Variants.production())) {
       image.restartMaster();
@@ -89,6 +91,7 @@ class RecoveryTest {
   }
 
   @Test
+  @Tag("long")
   void beginningAgainAtZeroIsCaught() {
     HealRules forgets =
         new HealRules() {
@@ -130,6 +133,7 @@ class RecoveryTest {
   }
 
   @Test
+  @Tag("long")
   void healBeginsAgainIfItsMemberHasMissedMore() {
     try (ImageCase image = interruptedHeal()) {
       image.storage(3).host().pause(6 * SECOND_NS);
@@ -168,11 +172,13 @@ class RecoveryTest {
   }
 
   @Test
+  @Tag("long")
   void badObjectDoesNotHoldUpANewLeader() {
     assertThat(withholdsOnlyTheBadObject(RecoveryTest::loseWriterAndMaster)).isTrue();
   }
 
   @Test
+  @Tag("long")
   void badObjectDoesNotKeepItsSetClosedEvenIfAMountHoldsIt() {
     assertThat(withholdsOnlyTheBadObject(ImageCase::cutPower)).isTrue();
   }

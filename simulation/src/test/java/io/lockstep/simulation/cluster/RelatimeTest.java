@@ -58,6 +58,7 @@ class RelatimeTest {
   }
 
   @Test
+  @Tag("long")
   void slowReadsShareALogEntryByThe512() {
     try (SizeCase it = new SizeCase(1, 1, Variants.production())) {
       List<Long> inodes = new ArrayList<>();

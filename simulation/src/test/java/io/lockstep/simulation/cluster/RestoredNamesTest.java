@@ -64,11 +64,13 @@ class RestoredNamesTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void passes(Scene scene) {
     play(scene, FeatureLevel.HIGHEST);
   }
 
   @Test
+  @Tag("long")
   void backupOfAnOlderLevelLosesTheSameNames() {
     play(Scene.DELETED, FeatureLevel.SIXTH);
     play(Scene.PART, FeatureLevel.SIXTH);

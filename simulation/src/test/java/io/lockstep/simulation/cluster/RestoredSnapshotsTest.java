@@ -51,6 +51,7 @@ class RestoredSnapshotsTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void passes(Scene scene) {
     try (SizeCase started = new SizeCase(1, 3, Variants.production())) {
       it = started;

@@ -190,6 +190,7 @@ class ReturnTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void onlyWhatOthersTookIsLost(Scene scene) {
     scene.run();
   }

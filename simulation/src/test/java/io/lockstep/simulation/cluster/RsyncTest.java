@@ -98,6 +98,7 @@ class RsyncTest extends ReadersCase {
   }
 
   @Test
+  @Tag("long")
   void renamedFileNeedsTwoLogEntries() {
     assertThat(entriesPerFile(false)).isLessThan(2.3);
   }

@@ -386,6 +386,7 @@ class SegmentRacesTest {
   /** A successor then finds all of the append or nothing (P17). */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("long")
   void appendAcrossABoundaryIsWholeOrAbsentWheneverItsMountDies(boolean restores) {
     Set<String> found = new TreeSet<>();
     for (int sent = 1; !found.contains("abcdef!") && sent < 100; sent++) {
@@ -410,6 +411,7 @@ class SegmentRacesTest {
   }
 
   @Test
+  @Tag("long")
   void restoreFindsATruncationWholeOrAbsentWheneverItsMountDies() {
     Set<String> found = new TreeSet<>();
     AtomicInteger left = new AtomicInteger(-1);
@@ -435,6 +437,7 @@ class SegmentRacesTest {
   }
 
   @Test
+  @Tag("long")
   void otherMountUsesTheFileWhileManySegmentsAreDropped() {
     run(
         Variants.production(),

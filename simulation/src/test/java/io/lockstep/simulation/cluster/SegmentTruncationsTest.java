@@ -193,6 +193,7 @@ class SegmentTruncationsTest implements AutoCloseable {
   }
 
   @Test
+  @Tag("long")
   void restOfARevertedFileStaysCut() {
     // So many that the restored master finds the label before it has dropped them all.
     fill(64);

@@ -59,6 +59,7 @@ class SegmentedFileTest {
   }
 
   @Test
+  @Tag("long")
   void randomCallsOfTwoMountsAndTheirSnapshotsAgreeWithAnArray() {
     Map<String, byte[]> snapshots = new TreeMap<>();
     for (int step = 1; step <= 240; step++) {
@@ -261,6 +262,7 @@ class SegmentedFileTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("long")
   void setThatIsAwayFailsOnlyItsRanges(boolean hangs) {
     // A hard mount would wait for the set.
     beginAnew(Variants.production().withCallTimeouts());
@@ -363,6 +365,7 @@ class SegmentedFileTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("long")
   void revertedFileIsWholeInLostAndFoundAfterARestore(boolean sparseHead) {
     int start = sparseHead ? SEGMENT : 0;
     it.first.run(file ->

@@ -40,6 +40,7 @@ class SmallCopiesTest {
 
   /** The counts end before the rows are written out: the simulator has no sync of a whole disk. */
   @Test
+  @Tag("long")
   void smallFilesCostFewFlushes() {
     try (Scene scene = new Scene(Variants.production())) {
       scene.saveAll();

@@ -39,17 +39,20 @@ class TurnStepsTest extends SharingCase {
   /** After the longer pause, a mount has released the directory, but its open brings the lease. */
   @ParameterizedTest
   @CsvSource({"0.2, 7", "0.8, 7"})
+  @Tag("long")
   void append(double pauseSeconds, int roundTrips) {
     assertCosts(roundTrips, 1, turns(pauseSeconds, mount -> () -> appendLine(mount)));
   }
 
   @ParameterizedTest
   @CsvSource({"0.001, 11", "0.2, 11", "0.8, 11"})
+  @Tag("long")
   void phpSession(double pauseSeconds, int roundTrips) {
     assertCosts(roundTrips, 1, turns(pauseSeconds, mount -> () -> updateSession(mount)));
   }
 
   @Test
+  @Tag("long")
   void phpSessionWhoseTruncationNeedsAnEntry() {
     variants.withFirstLevel(FeatureLevel.SIXTH);
     assertCosts(12, 2, turns(0.2, mount -> () -> updateSession(mount)));
@@ -69,6 +72,7 @@ class TurnStepsTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void programsThatWaitForEachOtherSeldomWaitForAHold() {
     start(2, MS);
     List<Long> handles =
@@ -84,6 +88,7 @@ class TurnStepsTest extends SharingCase {
   }
 
   @Test
+  @Tag("long")
   void readerThatFollowsEachWriteLosesLittleToHolds() {
     start(2, MS / 4);
     Files writes = writer.vfs().files();

@@ -40,6 +40,7 @@ class UncoveredFilesTest extends ReadersCase {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void mountThatAwaitsItsOwnAnswerShowsTheChange(Move move) {
     cacheFile();
     holding = move.request;
@@ -51,6 +52,7 @@ class UncoveredFilesTest extends ReadersCase {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void mountThatHasYetToGetTheNoticeShowsTheChange(Move move) {
     cacheFile();
     long deafUntilNs = cluster.time().nowNs() + TimeUnit.SECONDS.toNanos(1);

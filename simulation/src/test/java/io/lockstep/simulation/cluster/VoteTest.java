@@ -298,6 +298,7 @@ class VoteTest {
   }
 
   @Test
+  @Tag("long")
   void lastMemberInStepTakesAnUnreadableBlockThatTheOthersShare() {
     try (Scene scene = new Scene()) {
       scene.it.first.run(file -> file.write(0, "just synced").fsync());

@@ -52,6 +52,7 @@ class InlineCrashTest {
   }
 
   @Test
+  @Tag("long")
   void syncedBytesSurviveEachCrash() {
     for (String life : LIVES) {
       List<Step> steps = Stream.of(life.split(" ")).map(Step::valueOf).toList();

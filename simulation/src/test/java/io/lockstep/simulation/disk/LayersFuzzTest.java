@@ -71,6 +71,7 @@ class LayersFuzzTest {
    * deletion.
    */
   @Test
+  @Tag("long")
   void mapOfARecipientWithoutLinksIsDeleted() {
     for (int after = 55; after < 75; after++) {
       assertThat(run(12, after, rules(12))).isTrue();

@@ -43,6 +43,7 @@ class RelocationFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void noByteChangesInAFewSeeds() {
     assertThat(run(1, FEW_SEEDS)).isPositive();
   }

@@ -75,6 +75,7 @@ class EagerLockExplorerTest {
   }
 
   @Test
+  @Tag("long")
   void norDoTheyWithOneWriterWhileTheEpochChanges() {
     Exploration exploration =
         explore(EagerLockVariant.LOCKSTEP, new EagerLockBounds(1, 1, 1, 1, 1, 1, 1));
@@ -93,6 +94,7 @@ class EagerLockExplorerTest {
   }
 
   @Test
+  @Tag("long")
   void afrBeforeItsFixLeavesALockBehind() {
     Exploration exploration =
         explore(EagerLockVariant.AFR_BEFORE, new EagerLockBounds(2, 0, 0, 2, 1, 1, 1));
@@ -106,6 +108,7 @@ class EagerLockExplorerTest {
 
   /** The six steps of the study: nothing shorter leaves a lock behind, and no flush, no race. */
   @Test
+  @Tag("long")
   void shortestTraceToTheStaleLockHasSixSteps() {
     Exploration exploration = explore(EagerLockVariant.AFR_BEFORE, FEW);
     Explorer.Found stale = exploration.found().get(2);
@@ -163,6 +166,7 @@ class EagerLockExplorerTest {
   }
 
   @Test
+  @Tag("long")
   void recallOfADoubtfulUpgradeThatIsCalledUnknownIsFound() {
     EagerLockRules mutant =
         new EagerLockRules() {

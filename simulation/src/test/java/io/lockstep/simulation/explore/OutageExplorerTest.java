@@ -15,6 +15,7 @@ import picocli.CommandLine;
 /** The return from an outage in every order of events: the rules are enough, and each is needed. */
 class OutageExplorerTest {
   @Test
+  @Tag("long")
   void noOrderOfTwoFaultsBreaksAPromise() {
     assertThat(run(0, "--faults 2")).containsPattern("nothing violated in any of \\d{4,} states");
   }
@@ -59,6 +60,7 @@ class OutageExplorerTest {
   }
 
   @Test
+  @Tag("long")
   void traceIsAlsoJson() {
     assertThat(run(1, "--variant adopts-tenure --output json")).contains("\"event\" : \"B locks\"");
   }

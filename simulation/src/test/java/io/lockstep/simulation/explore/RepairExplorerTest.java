@@ -17,6 +17,7 @@ import picocli.CommandLine;
 class RepairExplorerTest {
   @ParameterizedTest
   @ValueSource(strings = {"--members 2", "--healing --faults 0"})
+  @Tag("long")
   void noOrderBreaksAPromise(String bounds) {
     assertThat(run(0, bounds)).containsPattern("nothing violated in any of \\d{4,} states");
   }

@@ -100,6 +100,7 @@ class SizesExplorerTest {
   }
 
   @Test
+  @Tag("long")
   void retakenLeaseBreaksNoRule() {
     assertThat(run(0, "--changes 1 --faults 1 --patient")).contains("nothing violated");
   }

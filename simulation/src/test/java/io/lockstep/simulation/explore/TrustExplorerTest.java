@@ -63,6 +63,7 @@ class TrustExplorerTest {
         "2/1 partial_write restore rollback",
         "2/1 write restore rollback damage accept_old"
       })
+  @Tag("long")
   void unnoticedRollbackShowsOldBytesButDestroysNothing(String scene) {
     assertThat(violations(scene, null)).containsExactly("old bytes");
   }

@@ -81,6 +81,7 @@ class RocksDamageTest {
   }
 
   @Test
+  @Tag("long")
   void brokenHistoryIsRefusedAndLeftAsItIs() throws IOException {
     for (String part : List.of(".log", "MANIFEST", "CURRENT")) {
       injure(root, part, 60);
@@ -121,6 +122,7 @@ class RocksDamageTest {
   }
 
   @Test
+  @Tag("long")
   void runningDaemonFindsWhatWouldStopItsNextStart() throws IOException {
     int found = 0;
     for (String part : List.of(".log", "MANIFEST", "CURRENT")) {
@@ -214,6 +216,7 @@ class RocksDamageTest {
   }
 
   @Test
+  @Tag("long")
   void damageThatACompactionMeetsIsKnownWhenWritesFail() throws Exception {
     Path db = database(root);
     new Injury(file(db, ".sst"), Injury.Kind.FLIPPED, 10).apply(db);

@@ -10,6 +10,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,6 +28,7 @@ class SharedRowsFuzzTest {
   private int sharedRanges;
 
   @Test
+  @Tag("long")
   void eachObjectSeemsToHaveItsOwnRowsAndNoneIsLeftOver() throws Exception {
     try (RocksRows stored = new RocksRows(directory)) {
       for (long set = 2; set < 30; set += 2) {

@@ -13,6 +13,7 @@ import io.lockstep.wire.message.Request;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -32,6 +33,7 @@ class CreationsTest extends StorageCase {
 
   @Test
   @Timeout(1_200)
+  @Tag("long")
   void twoCreationsOfOneNameMakeOneReplica() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       for (int round = 0; round < ROUNDS; round++) {

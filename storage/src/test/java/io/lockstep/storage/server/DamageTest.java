@@ -27,6 +27,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -285,6 +286,7 @@ class DamageTest {
   }
 
   @Test
+  @Tag("long")
   void membersDoNotAskEachOtherForEverForABlockThatBothHaveWrong() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 2).start()) {
       byte[] bytes = write(cluster, FIRST, 1);

@@ -72,6 +72,7 @@ class EveryDaemonByteTest extends StorageCase {
   private static final long INLINE = 4;
 
   @Test
+  @Tag("long")
   void sampleOfInjuriesGivesNoWrongAnswer() throws Exception {
     injure(Integer.getInteger("injuries", 1));
   }

@@ -10,6 +10,7 @@ import io.lockstep.wire.message.AllocateObject;
 import io.lockstep.wire.message.Request;
 import java.nio.file.Path;
 import java.util.Arrays;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -39,6 +40,7 @@ class HealedFilesTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void sizesAndHolesAreThoseOfTheMembersThatWereThere() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
       for (int inode = SHRUNK; inode <= GROWN; inode++) {
@@ -82,6 +84,7 @@ class HealedFilesTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void healWaitsForRoomForAReservation(@TempDir(factory = OnDisk.class) Path disk)
       throws Exception {
     try (TestCluster cluster = new TestCluster(disk, 3).start()) {

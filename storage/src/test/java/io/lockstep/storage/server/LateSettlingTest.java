@@ -16,6 +16,7 @@ import io.lockstep.wire.message.SettleObject;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,6 +57,7 @@ class LateSettlingTest {
    * copied.
    */
   @Test
+  @Tag("long")
   void copyIsWholeAlthoughTheEpochEndsUnderIt() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
       cluster.writeAll(1, LEASE, 1, 0, filled(1));

@@ -124,6 +124,7 @@ class ObjectDiffTest extends StorageCase {
 
   /** The two objects share nothing, and have more holes than one request looks at. */
   @Test
+  @Tag("long")
   void manyHolesTakeSeveralRequests() throws Exception {
     int size = 1800 * BLOCK;
     byte[] bytes = new byte[size];

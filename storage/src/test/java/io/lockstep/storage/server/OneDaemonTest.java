@@ -33,6 +33,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -52,6 +53,7 @@ class OneDaemonTest extends StorageCase {
 
   /** The answer to each heartbeat tells the daemon again that it has to register. */
   @Test
+  @Tag("long")
   void refusedRegistrationsDoNotPileUp() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       int beats = 5;
@@ -121,6 +123,7 @@ class OneDaemonTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void fullDiskHasAWriteRepeatedWhileEnoughRoomCanCome() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       cluster.stopDaemon(1);
@@ -199,6 +202,7 @@ class OneDaemonTest extends StorageCase {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("long")
   void leftoverDoesNotKeepAReplicaFromBeingMade(Leftover leftover) throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       Path replica = cluster.directory(1).resolve("replicas/0000000000000007");

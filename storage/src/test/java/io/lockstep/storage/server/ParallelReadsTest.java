@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests with real threads and files that reads wait for the disk beside the agent. */
@@ -49,6 +50,7 @@ class ParallelReadsTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void noReadSeesHalfAWriteOrAFreedLayer() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       for (int round = 1; round <= 12 || cluster.readers(1).getTaskCount() < 12; round++) {

@@ -17,6 +17,7 @@ import io.lockstep.wire.Payload;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a rebuilt replica shares blocks between the versions of a file as its source does. */
@@ -66,6 +67,7 @@ class RebuiltSharingTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void eachBlockIsCopiedAndStoredOnce() throws Exception {
     try (TestCluster cluster = beforeRebuild(HealRules.DEFAULT)) {
       assertThat(heal(cluster)).isEqualTo(DISTINCT_BYTES);

@@ -37,11 +37,13 @@ class RememberedRevocationsTest {
   }
 
   @Test
+  @Tag("long")
   void revocationOutlivesRestartAndRestore() throws Exception {
     outlivesRestartAndRestore(root);
   }
 
   @Test
+  @Tag("long")
   void nothingIsStoredBelowLevelSeven() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).atLevel(FeatureLevel.SIXTH)) {
       cluster.startDaemon(1);

@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests what a daemon does after its start instead of before it, and what it continues. */
@@ -47,6 +48,7 @@ class RestartTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void countsEndExactThoughObjectsChangeMeanwhile() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       int count = ReplicaCensus.AT_ONCE_MAX + 2000;
@@ -86,6 +88,7 @@ class RestartTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void scrubGoesOnInsideAFileAndTheNextOneBeginsAtTheStart() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       long size = 256L * MEBIBYTE;
@@ -114,6 +117,7 @@ class RestartTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void outdatedPendingMarksAreClearedPageAfterPage() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 2).start()) {
       cluster.become(2, MemberMode.ERR);

@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that objects which share blocks look like any others to mounts, master and members. */
@@ -118,6 +119,7 @@ class SharedBlocksTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void blocksOfADeletedCopyAreFreedInTheBackground() throws Exception {
     Range overwritten = new Range(0, 8192);
     CompletableFuture<Path> freed = new CompletableFuture<>();

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -67,6 +68,7 @@ class StorageDaemonTest {
 
   /** Open files of a removed directory take writes and syncs, but nobody finds them again. */
   @Test
+  @Tag("long")
   void noSyncSucceedsInARemovedDirectory() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 1).start()) {
       cluster.writeAll(1, LEASE, 1, 0, text("a"));

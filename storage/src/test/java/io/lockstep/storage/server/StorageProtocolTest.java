@@ -26,6 +26,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests how the members of a set settle, heal and delete objects. */
@@ -352,6 +353,7 @@ class StorageProtocolTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void marksOfAReturningMemberAboutOneThatWasHealedMeanwhileGo() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
       cluster.stopDaemon(2);
@@ -398,6 +400,7 @@ class StorageProtocolTest extends StorageCase {
   }
 
   @Test
+  @Tag("long")
   void replicaMadeAnewIsHealedWhole() throws Exception {
     try (TestCluster cluster = new TestCluster(root, 3).start()) {
       for (int inode = 1; inode <= 20; inode++) {

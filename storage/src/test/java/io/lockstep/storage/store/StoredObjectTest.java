@@ -39,6 +39,7 @@ import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -496,6 +497,7 @@ class StoredObjectTest {
   }
 
   @Test
+  @Tag("long")
   void objectsWrittenDuringAHealHaveALimitUntilTheNextEpoch() throws Exception {
     long inode = 0;
     while (!table.hasTooMuchTaken()) {

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -49,6 +50,7 @@ class ResticTest {
   }
 
   @Test
+  @Tag("long")
   void resticWithoutProgressIsKilledAndItsLockRemoved() throws Exception {
     Restic.Ended ended =
         restic("lock $$; sleep 600", TimeUnit.SECONDS.toNanos(2)).runInTurn(check());
@@ -59,6 +61,7 @@ class ResticTest {
   }
 
   @Test
+  @Tag("long")
   void lockOfAStrangerIsAwaited() throws Exception {
     String once =
         "mkdir tried || exit 0; lock 99999999; echo repository is already locked >&2; exit 1";

@@ -11,6 +11,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 class FatalRestartTest {
   @Test
   @Timeout(600)
+  @Tag("long")
   void processKeepsItsIdentityAndArgumentsButNoPort(@TempDir Path directory) throws Exception {
     List<String> command = ChildJvm.command(getClass());
     command.addAll(List.of(directory.resolve("pört 'a'").toString(), ""));

@@ -41,6 +41,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -90,6 +91,7 @@ class JoinByTokenTest {
   }
 
   @Test
+  @Tag("long")
   void clientJoinsWorksAndIsShutOut() throws Exception {
     Authority authority = Authority.create(Instant.now());
     CertifiedKey first = first(authority);

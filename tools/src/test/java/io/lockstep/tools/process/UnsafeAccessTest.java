@@ -7,6 +7,7 @@ import io.lockstep.core.ChildJvm;
 import io.lockstep.tools.cli.Main;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 class UnsafeAccessTest {
   @Test
   @Timeout(600)
+  @Tag("long")
   void masterRefusesToStartInOneSentence(@TempDir Path top) throws Exception {
     List<String> command =
         ChildJvm.command(Main.class, "--sun-misc-unsafe-memory-access=deny", "-XX:AOTMode=off");

@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -15,6 +16,7 @@ class PortFileTest {
   @TempDir private Path directory;
 
   @Test
+  @Tag("long")
   void portIsKeptAsLongAsItIsFree() throws Exception {
     PortFile ports = new PortFile(directory.resolve("new").resolve("port"));
     int first = ports.choose(HOST);

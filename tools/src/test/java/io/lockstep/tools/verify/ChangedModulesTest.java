@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -42,6 +43,7 @@ class ChangedModulesTest {
     "touch README.md, tools",
     "echo >>pom.xml, core fs storage tools"
   })
+  @Tag("long")
   void changedModulesAndTheirUsersAreTested(String change, String modules) throws Exception {
     run("remember_tested $(clean_head); " + change);
     assertThat(run("changed_modules $(last_tested) | xargs")).isEqualTo(modules);

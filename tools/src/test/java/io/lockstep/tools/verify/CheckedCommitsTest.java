@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -74,6 +75,7 @@ class CheckedCommitsTest {
         "<google-java-format.version>",
         "<style>"
       })
+  @Tag("long")
   void changedSettingHasAllFilesCheckedOnce(String setting) throws Exception {
     String changed = commit("sed -i 's/" + setting + "/&1/' pom.xml");
     assertThat(lastChecked()).isEmpty();

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -49,6 +50,7 @@ class SoakRotationTest {
   /** The number of parts shares a factor with the hours of a day, and the days of a week. */
   @ParameterizedTest
   @ValueSource(ints = {1, 6, 24, 168})
+  @Tag("long")
   void freshMachinesReachAllParts(int hoursApart) throws Exception {
     listParts("part{1..14}");
     String turns =

@@ -310,6 +310,7 @@ class MasterClientTest {
   }
 
   @Test
+  @Tag("long")
   void newLeaderIsToldInPartsWhatIsOpen() throws Outcome {
     List<Long> inodes = LongStream.rangeClosed(1, 120_000).boxed().toList();
     client.setOpenInodes(() -> inodes);
@@ -333,6 +334,7 @@ class MasterClientTest {
   }
 
   @Test
+  @Tag("long")
   void leaderThatChangesHalfWayIsToldAllAgain() throws Outcome {
     List<Long> inodes = LongStream.rangeClosed(1, 60_000).boxed().toList();
     client.setOpenInodes(() -> inodes);

@@ -21,6 +21,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -140,6 +141,7 @@ class BorrowableLoopTest {
   }
 
   @Test
+  @Tag("long")
   void aSecondBorrowerIsNoticed() {
     Patch.of(
             BorrowableLoop.class,
@@ -156,6 +158,7 @@ class BorrowableLoopTest {
   }
 
   @Test
+  @Tag("long")
   void borrowersAndPostedCallsGetTheirOwnAnswers() throws Exception {
     Peer peer = net.peer(server());
     AtomicInteger right = new AtomicInteger();

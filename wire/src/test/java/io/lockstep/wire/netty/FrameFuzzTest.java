@@ -17,6 +17,7 @@ import java.util.Random;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Any bytes: what is a frame comes through whole, anything else is one BadFrame and no leak. */
@@ -107,6 +108,7 @@ class FrameFuzzTest {
   }
 
   @Test
+  @Tag("long")
   void aValidChecksumOverNonsenseIsABadFrame() {
     for (int round = 0; round < ROUNDS; round++) {
       byte[] nonsense = new byte[1 + random.nextInt(200)];

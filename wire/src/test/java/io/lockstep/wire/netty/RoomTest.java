@@ -20,6 +20,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -104,6 +105,7 @@ class RoomTest {
   }
 
   @Test
+  @Tag("long")
   void stalledFramesLoseTheirConnectionsButASlowOneAndAWaitingOneDoNot() throws Exception {
     NettyServer server = server(ServerLimits.DEFAULT.withHandshakes(10, 3 * Loopback.SECOND / 2));
     RawClient slow = begin(server, 100);
@@ -161,6 +163,7 @@ class RoomTest {
   }
 
   @Test
+  @Tag("long")
   void certificateThatHasFilledItsSharesHoldsUpNoOther() throws Exception {
     TestAuthority authority = new TestAuthority();
     ServerOptions usual = net.serverOptions(0, Role.STORAGE);

@@ -23,6 +23,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Sessions, the order of their connections (P11), identity and pushes over real sockets. */
@@ -139,6 +140,7 @@ class SessionConnectionsTest {
   }
 
   @Test
+  @Tag("long")
   void requestsThatNeverEndKeepTheNewerConnectionOutUntilTheHandshakeLapses() throws Exception {
     // The older connection has only this time for its handshake, too.
     ServerLimits limits = ServerLimits.DEFAULT.withHandshakes(10, TimeUnit.SECONDS.toNanos(5));

@@ -35,6 +35,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -113,6 +114,7 @@ class TlsTest {
 
   @ParameterizedTest
   @EnumSource(Transport.class)
+  @Tag("long")
   void eachRoleMaySendItsKindsOnly(Transport transport) throws Exception {
     NettyServer server = server(MASTER, Role.MASTER, transport);
     byte[] fingerprint = Authority.fingerprint(CLUSTER.authority().certificate());
@@ -177,6 +179,7 @@ class TlsTest {
   }
 
   @Test
+  @Tag("long")
   void connectionEndsWithItsCertificate() throws Exception {
     NettyServer server = server(MASTER, Role.MASTER, Transport.NATIVE);
     Request request = request(BodyCase.LIST_VOLUMES);
@@ -294,6 +297,7 @@ class TlsTest {
 
   @ParameterizedTest
   @EnumSource(Transport.class)
+  @Tag("long")
   void certificateIsReplacedWithoutAFailedCall(Transport transport) throws Exception {
     NettyServer server = server(MASTER, Role.MASTER, transport);
     NettyPeers client =

@@ -66,6 +66,7 @@ class FollowedAdviceTest {
     "true, RUNS, DISK_LOST, DISK_LOST",
     "false, LOST, LOST, RUNS"
   })
+  @Tag("long")
   void adviceLeadsToHealth(boolean firstIsBehind, Fate first, Fate second, Fate third)
       throws Exception {
     try (SimulatedMachines started = new SimulatedMachines()) {
