@@ -134,22 +134,9 @@ public class RollingUpgradeIT extends ClusterCase {
   }
 
   private static Path releaseTree(String release) throws IOException {
-    String cached =
-        TestCluster.shell(
-            "printf %s \"${XDG_CACHE_HOME:-$HOME/.cache}/lockstep/release-$1\"", release);
-    Path tree = Path.of(System.getProperty("release." + release, cached)).toAbsolutePath();
-    if (!Files.exists(tree.resolve("tools/target/dist/complete"))) {
-      // The release's launcher would compile its tests and its simulator, if they were there.
-      TestCluster.shell(
-          """
-          mkdir -p "$2"; exec 4<"$2"; flock 4
-          [ ! -e "$2/tools/target/dist/complete" ] || exit 0
-          git -C .. archive $1 | tar -xC "$2" --exclude='*/src/test' --exclude=simulation/src
-          LOCKSTEP_DIST= "$2/lockstep" -V
-          """,
-          release,
-          tree);
-    }
+    String named = System.getProperty("release." + release, "");
+    Path tree =
+        Path.of(TestCluster.shell("../tools/scripts/build-release \"$@\"", release, named).strip());
     // Releases up to 0.5 need libfuse 2. A launcher that is given its product installs nothing.
     TestCluster.shell(
         "top=$1 bash -ec '. \"$top/tools/scripts/common.sh\"; missing=(); need_mount_tools; install_missing'",
