@@ -93,7 +93,7 @@ public final class Mutants {
               "I5",
               "fsync and the post-op believe that data is durable without asking",
               EnumSet.of(Fault.BLACKOUT),
-              5,
+              3,
               () -> Tamper.skips("mount", to -> true, r -> is(r, BodyCase.SYNC_OBJECTS))),
           new Mutant(
               "I9",

@@ -30,7 +30,7 @@ class ProtocolMutantsTest {
   private static final int SEEDS_MAX = 40;
   private static final int OPERATIONS = 400;
 
-  /** Enough for a mutant that the very first seed notices. */
+  /** Enough for a mutant that the very first seed notices, or that any blackout may show. */
   private static final int FEW_OPERATIONS = 100;
 
   private record Run(int seed, int operations, Set<Fault> faults) implements Serializable {}
@@ -63,7 +63,8 @@ class ProtocolMutantsTest {
    */
   private int seedsUntilNoticed(Mutant mutant) {
     for (int seed = mutant.from(); seed < mutant.from() + SEEDS_MAX; seed++) {
-      Run run = new Run(seed, seed == 1 ? FEW_OPERATIONS : OPERATIONS, mutant.faults());
+      boolean few = seed == 1 || mutant.faults().contains(Fault.BLACKOUT);
+      Run run = new Run(seed, few ? FEW_OPERATIONS : OPERATIONS, mutant.faults());
       List<String> found =
           mutant.patch() == null
               ? problems(run, mutant.variants().get())
