@@ -55,6 +55,19 @@ class CacheWatchTest {
     ABSENT_XATTRS(
         "xattr from",
         Patch.of("io.lockstep.metadata.namespace.Rows", "shown, inode.xattrBytes(),", "shown, 0,")),
+    QUEUED_XATTR(
+        "xattr from getxattr",
+        Patch.of(
+            "io.lockstep.metadata.server.names.Queries",
+            "namespace.covering(state, request.getGetXattr().getInode())",
+            "Set.of()")),
+    REPLACED_LINK(
+        "(name|[mc]time|link count) from",
+        Patch.of(
+            "io.lockstep.metadata.namespace.AffectedDirectories",
+            "case REMOVE_ENTRY -> {",
+            "case REMOVE_ENTRY -> { if (reply.getRemoveEntry().getAttributes().getType()"
+                + " == io.lockstep.wire.message.FileType.SYMLINK) { break; }")),
     TARGET(
         "target from",
         Patch.of(
@@ -129,6 +142,8 @@ class CacheWatchTest {
           case MODE -> 144;
           case KERNEL_ATTRIBUTES -> 146;
           case KERNEL_PAGES -> 446;
+          case QUEUED_XATTR -> 146;
+          case REPLACED_LINK -> 422;
           case OTHER_NAME -> 2142;
           default -> 1;
         };

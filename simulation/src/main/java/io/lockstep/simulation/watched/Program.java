@@ -20,6 +20,8 @@ final class Program {
   static final Caller ROOT = Caller.getDefaultInstance();
   private static final long CALL_NS = 1_000;
   private static final long SHORT_NS = 3_000_000;
+  private static final long POLL_NS = 30_000_000;
+  private static final int POLLS = 100;
 
   interface Call {
     void run() throws Outcome;
@@ -153,6 +155,18 @@ final class Program {
     Node node = anyPlace().node();
     if (node != null && node.inode != 0) {
       unlessRemoved(node, () -> inspect(node));
+    }
+  }
+
+  /** Waits a while for another program's run of changes, and asks while they may be queued. */
+  void inspectNextRestamped() throws Outcome {
+    scene.restamped = null;
+    for (int i = 0; i < POLLS && scene.restamped == null && !scene.isOver(); i++) {
+      mount.fibers().sleep(POLL_NS);
+    }
+    Node node = scene.restamped;
+    if (node != null) {
+      unlessRemoved(node, () -> witness("getxattr").xattr(node, xattr(node)));
     }
   }
 

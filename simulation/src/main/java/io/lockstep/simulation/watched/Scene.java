@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Two directories with a few names, on which all programs work for a while. Confined to the
@@ -30,6 +31,9 @@ final class Scene {
 
   /** Each tells whether names that were written behind may be lost. */
   final Map<MountNode, BooleanSupplier> risks = new HashMap<>();
+
+  /** The node whose extended attribute a long run of changes has just changed last. */
+  @Nullable Node restamped;
 
   private int steps;
   private boolean failed;

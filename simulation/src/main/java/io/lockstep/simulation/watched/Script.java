@@ -29,7 +29,10 @@ final class Script {
       case 11 -> new ContentCalls(program).changeByName(program.anyPlace());
       case 12 -> linkForAWhile();
       case 13 -> replaceSymlink();
-      case 14 -> program.inspectAny();
+      case 14 -> {
+        program.inspectAny();
+        program.inspectNextRestamped();
+      }
       case 15 -> restamp();
       default -> changeAny();
     }
@@ -124,16 +127,19 @@ final class Script {
   /** As {@link #unpack}, but the files stay, as with {@code chmod -R} or {@code touch *}. */
   private void restamp() throws Outcome {
     program.stage.pace.leaveAlone(program.mount, chance);
+    Node last = null;
     for (int i = 0; i < RUN_LENGTH; i++) {
       Place place = program.anyPlace();
       Node node = program.lookup(place);
       if (node != null && node.isRegular() && chance.nextBoolean()) {
         new ContentCalls(program).touch(place);
       } else {
-        names.changeXattr(node == null ? place.directory() : node);
+        last = node == null ? place.directory() : node;
+        names.changeXattr(last);
       }
       program.hurry();
     }
+    program.scene.restamped = last;
   }
 
   private void make(Place place) throws Outcome {
