@@ -64,8 +64,8 @@ public final class ClosedCopies {
     update(after.getInode(), copy -> copy.with(after, copy.xattrs));
   }
 
-  /** This change is written behind, and may be that of an extended attribute. */
-  public void onQueued(long inode, ApplyChanges.ChangeOrBuilder change) {
+  /** A program of this mount has made this change, which may be that of an extended attribute. */
+  public void onChanged(long inode, ApplyChanges.ChangeOrBuilder change) {
     update(inode, copy -> copy.with(copy.attributes, copy.xattrs.after(change)));
   }
 

@@ -435,7 +435,9 @@ public final class LeasedNames {
    * file that has a name there, and is cached under another.
    */
   void beginDoubt(long... inodes) {
-    Arrays.stream(inodes).forEach(inDoubt::add);
+    if (!inDoubt.addAll(Arrays.stream(inodes).boxed().toList())) {
+      return;
+    }
     files.keySet().stream()
         .filter(inode -> files.get(inode).linked)
         .toList()

@@ -214,7 +214,15 @@ final class LostAndFound {
     for (Map.Entry<ByteString, ByteString> xattr : copy.xattrs().values().entrySet()) {
       SetXattr.Builder set =
           SetXattr.newBuilder().setInode(inode).setName(xattr.getKey()).setValue(xattr.getValue());
-      changes.send(Request.newBuilder().setSetXattr(set.setRescue(true)));
+      try {
+        changes.send(Request.newBuilder().setSetXattr(set.setRescue(true)));
+      } catch (Outcome e) {
+        if (isOutage(e.code())) {
+          throw e;
+        }
+        // The bytes matter more.
+        LOG.warn("the copy in inode {} lacks an extended attribute: {}", inode, e.getMessage());
+      }
     }
   }
 

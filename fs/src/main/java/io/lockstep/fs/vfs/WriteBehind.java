@@ -318,11 +318,18 @@ final class WriteBehind {
     if (queued == null) {
       return null;
     }
-    queue.copies().onQueued(inode, change);
+    queue.copies().onChanged(inode, change);
     if (!after.getCtime().equals(before.getCtime())) {
       maybeReplaceCtime(after, change);
     }
     return new NameChanges.Result(NameChanges.replyWith(after.build()), queued);
+  }
+
+  /** The master has executed a change that was not written behind. */
+  void onSent(long inode, ApplyChanges.ChangeOrBuilder change) {
+    if (queue != null) {
+      queue.copies().onChanged(inode, change);
+    }
   }
 
   /** For an {@link Update}. */
@@ -513,8 +520,9 @@ final class WriteBehind {
     QueuedXattrs xattrs = queue.xattrsOf(file.inode());
     Attributes known = inodes.cached(file.inode());
     // Before the file has its lease, no batch with a change of it is done.
-    if (!file.content().isUnleased()
-        && (known == null || known.getXattrBytes() != xattrs.sizeBytes())) {
+    if (known == null
+        ? !file.content().isUnleased()
+        : known.getXattrBytes() != xattrs.sizeBytes()) {
       return null;
     }
     return new ClosedCopies.Copy(

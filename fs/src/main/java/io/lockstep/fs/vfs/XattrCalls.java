@@ -7,6 +7,7 @@ import io.lockstep.core.Outcome;
 import io.lockstep.fs.calls.MasterCalls;
 import io.lockstep.fs.snapshots.SnapshotTree;
 import io.lockstep.wire.Replies;
+import io.lockstep.wire.message.ApplyChanges;
 import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.Caller;
 import io.lockstep.wire.message.GetXattr;
@@ -120,6 +121,8 @@ final class XattrCalls {
     if (inline == null) {
       if (!behind.trySet(asked)) {
         changes.send(Request.newBuilder().setSetXattr(asked));
+        ApplyChanges.Change.Builder change = ApplyChanges.Change.newBuilder();
+        behind.behind().onSent(asked.getInode(), change.setSetXattr(asked));
       }
       return;
     }
@@ -142,6 +145,7 @@ final class XattrCalls {
           RemoveXattr.newBuilder().setInode(inode).setName(name).setCaller(caller).build();
       if (!behind.tryRemove(asked)) {
         changes.send(Request.newBuilder().setRemoveXattr(asked));
+        behind.behind().onSent(inode, ApplyChanges.Change.newBuilder().setRemoveXattr(asked));
       }
       return;
     }

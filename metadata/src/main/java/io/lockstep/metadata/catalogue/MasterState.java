@@ -245,7 +245,8 @@ public final class MasterState {
     if (request.hasCreateInode() && exceedsQuota(state, changed, request.getCreateInode())) {
       return Replies.failure(ErrorCode.QUOTA_EXCEEDED, "the volume has as many files as it may");
     }
-    boolean limitsXattr = request.hasSetXattr() && !request.getSetXattr().getRescue();
+    boolean limitsXattr =
+        request.hasSetXattr() && !passes(state, request.getSetXattr().getRescue());
     if (limitsXattr && exceedsQuota(state, changed, request.getSetXattr())) {
       return Replies.failure(ErrorCode.QUOTA_EXCEEDED, "the attribute exceeds the volume's quota");
     }
@@ -269,9 +270,14 @@ public final class MasterState {
         : reply.toBuilder().setLateTally(true).build();
   }
 
+  /** Whether a step passes all quotas (P58). Masters of the level before would refuse it. */
+  private static boolean passes(KvReader state, boolean rescue) {
+    return rescue && new Catalogue(state).level() >= FeatureLevel.SEVENTH;
+  }
+
   /** A name that exists is opened, or refused with EEXIST, as without a quota. */
   private boolean exceedsQuota(KvReader state, long volume, CreateInode create) {
-    if (create.getRescue() || Quota.of(state, namespace, volume).filesLeft() > 0) {
+    if (passes(state, create.getRescue()) || Quota.of(state, namespace, volume).filesLeft() > 0) {
       return false;
     }
     Walk name = Walk.newBuilder().setInode(create.getParent()).addNames(create.getName()).build();

@@ -246,6 +246,33 @@ final class RescueScenes extends ReturnStage {
     assertThat(xattrNames(rescued.getInode())).containsExactlyInAnyOrder(LABEL, added);
   }
 
+  /** Under a quota, no extended attribute is written behind. */
+  void masterSetsAnExtendedAttributeAfterTheClose() {
+    VolumeOptions.Builder roomy = VolumeOptions.newBuilder().setQuotaBytes(1L << 40);
+    order(
+        Request.newBuilder()
+            .setConfigureVolume(
+                ConfigureVolume.newBuilder().setName(Cluster.VOLUME).setOptions(roomy)));
+    pass(3);
+    hold();
+    cluster.storages().forEach(node -> cluster.network().cut("mount1", node.host().name()));
+    Files files = away.vfs().files();
+    run(
+        away,
+        () -> {
+          long handle = files.create(USER, inbox, name("file"), 0600, OpenMode.READ_WRITE).handle();
+          long file = files.inode(handle);
+          files.write(handle, 0, name("mine").asReadOnlyByteBuffer(), false);
+          files.flush(handle);
+          files.release(handle);
+          away.vfs().setXattr(USER, file, LABEL, name("red"), false, false);
+        });
+    expire();
+    run(other, () -> other.vfs().unlink(ROOT, inbox, name("file")));
+    mend();
+    assertThat(xattrNames(stat("lost+found/1000/inbox/file").getInode())).containsExactly(LABEL);
+  }
+
   /** The mount no longer knows the value, so a copy would lack it. */
   void closeWaitsIfAnExtendedAttributeHasLeftTheQueue() {
     hold();

@@ -28,6 +28,7 @@ class RescueTest {
     STRANGERS(RescueScenes::strangersHaveTakenTheDirectories),
     NEXT_OUTAGE(RescueScenes::rescueMeetsTheNextOutage),
     AFTER_CLOSE(RescueScenes::attributesAreSetAfterTheClose),
+    AT_MASTER(RescueScenes::masterSetsAnExtendedAttributeAfterTheClose),
     XATTR_SENT(RescueScenes::closeWaitsIfAnExtendedAttributeHasLeftTheQueue),
     NO_RECLAIMER(RescueScenes::sessionLeavesNothing),
     WRITTEN(it -> it.nameHasArrivedWithoutItsBytes(false)),
@@ -75,7 +76,10 @@ class RescueTest {
               "file.wasDeletedInOutage()",
               "false"),
           Scene.QUOTAS.catches(
-              "obeys the quota", "metadata.catalogue.MasterState", "create.getRescue() ||", ""),
+              "obeys the quota",
+              "metadata.catalogue.MasterState",
+              "passes(state, create.getRescue()) ||",
+              ""),
           Scene.QUOTAS.catches(
               "has a quota for attributes", LOST_AND_FOUND, "set.setRescue(true)", "set"),
           Scene.TAKEN.catches(
@@ -85,6 +89,11 @@ class RescueTest {
               "fs.behind.ClosedCopies",
               "rescue(kept.now)",
               "rescue(copy)"),
+          Scene.AT_MASTER.catches(
+              "follows only queued changes",
+              "fs.vfs.XattrCalls",
+              "behind.behind().onSent(asked.getInode(), change.setSetXattr(asked));",
+              ""),
           Scene.XATTR_SENT.catches(
               "keeps a partial copy",
               "fs.vfs.WriteBehind",
