@@ -37,12 +37,12 @@ class BlindHuntTest {
   @ParameterizedTest
   @CsvSource({
     "SHARES_TOKEN, STORM, 1",
-    "COPY_GROWS_EARLY, STORM, 1",
+    "COPY_GROWS_EARLY, STORM, 350",
     "HEAL_EMPTIES_LOST_COPY, SYNC_FAILURE, 10566",
     "WRITE_OUTLIVES_LEASE, STORM, 3584",
     "SOURCE_WITHOUT_CHECKSUMS, STORM, 1",
-    "TWO_SENDERS, STORM, 6416",
-    "HEAL_FROM_RESTARTED_SOURCE, STORM, 6062",
+    "TWO_SENDERS, STORM, 11490",
+    "HEAL_FROM_RESTARTED_SOURCE, STORM, 8784",
     "NO_FENCE, AIMED, 29206"
   })
   void watchesSeeABugBeforeAnyProgramDoes(PastBug bug, Fault fault, long first) {

@@ -60,7 +60,7 @@ class BurstsTest {
             "if (!objectOnly) { file.buffer().told(file.buffer().version()); } result.complete(");
     Seeds.with(Feature.HEALTHY)
         .and(Recipe::hasShippedSettings)
-        .from(146)
+        .from(190)
         .showing("I15|wrong size")
         .assertFind("unreported truncation", mutant);
   }

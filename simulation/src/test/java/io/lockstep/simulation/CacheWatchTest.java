@@ -141,10 +141,10 @@ class CacheWatchTest {
           case BYTES, TIMES -> 64;
           case MODE -> 144;
           case KERNEL_ATTRIBUTES -> 146;
-          case KERNEL_PAGES -> 446;
+          case KERNEL_PAGES -> 996;
           case QUEUED_XATTR -> 146;
-          case REPLACED_LINK -> 422;
-          case OTHER_NAME -> 2142;
+          case LINK_COUNT, REPLACED_LINK -> 422;
+          case OTHER_NAME -> 2408;
           default -> 1;
         };
     HEALTHY

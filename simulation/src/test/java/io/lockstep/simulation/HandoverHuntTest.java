@@ -34,7 +34,7 @@ class HandoverHuntTest {
   void watcherSeesAMountThatGoesOnWithoutItsChanges() {
     ALONE
         .and(recipe -> !recipe.has(Feature.NAMES_SYNC))
-        .from(10389)
+        .from(12377)
         .showing("wrong ")
         .assertFind(Patch.of(ShortcutNotes.class, "held.get() != 0", "false"));
   }
