@@ -177,7 +177,7 @@ public final class Cluster implements AutoCloseable {
     return variants.segmentBytes();
   }
 
-  /** A member is told to settle this object (P1). */
+  /** A seal finds this object dirty, or a member is told to settle it (P1). */
   public void onSettling(long object) {
     long file = masters.read(state -> new Namespace().fileOf(state, object));
     settlings.merge(file, 1L, Long::sum);

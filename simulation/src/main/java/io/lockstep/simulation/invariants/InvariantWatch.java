@@ -211,6 +211,10 @@ public final class InvariantWatch implements Part {
       maybeOffer(host, request);
       if (Replies.isOk(reply)) {
         onDone(host, request);
+        if (request.hasSealObject() && reply.getObjectState().getDirty()) {
+          // A lone member copies from nobody, so it gets no SettleObject.
+          cluster.onSettling(request.getSealObject().getInode());
+        }
         if (peer().role() == Role.MASTER) {
           request.getClearDirty().getItemsList().forEach(sizes::onSettled);
         }
