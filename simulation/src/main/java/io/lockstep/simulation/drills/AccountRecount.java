@@ -10,6 +10,7 @@ import io.lockstep.simulation.cluster.Cluster;
 import io.lockstep.simulation.cluster.MasterNodes;
 import io.lockstep.simulation.cluster.StorageNode;
 import io.lockstep.simulation.invariants.Convergence;
+import io.lockstep.wire.Convert;
 import io.lockstep.wire.Replies;
 import io.lockstep.wire.message.AccountRow;
 import io.lockstep.wire.message.Attributes;
@@ -21,7 +22,9 @@ import io.lockstep.wire.posix.AccountIds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 
 /**
  * Counts the blocks that the files of the volume have on the storage daemons, and requires that the
@@ -29,7 +32,10 @@ import java.util.TreeMap;
  * may have extended attributes.
  *
  * <p>A simulated disk does not tell its holes, but a mount knows those that it has made. So a file
- * that was written since the last restore keeps the count of its writer. Confined to the thread of
+ * that was written since the last restore keeps the count of its writer.
+ *
+ * <p>Bytes that were reported for a deleted file may count until the reaper has collected it. So
+ * those that the backup has may still count, but a restore must add none. Confined to the thread of
  * the simulation.
  */
 final class AccountRecount {
@@ -46,14 +52,34 @@ final class AccountRecount {
   /** The tokens of lower terms are from before the last restore. */
   private final long firstTerm;
 
+  private final List<Attributes> deletedBefore;
+
   private long totalBytes;
 
   AccountRecount(Cluster cluster) {
+    this(cluster, List.of());
+  }
+
+  /**
+   * @param deletedBefore the {@link #deletedFiles} of the backup
+   */
+  AccountRecount(Cluster cluster, List<Attributes> deletedBefore) {
+    this.deletedBefore = deletedBefore;
     this.cluster = cluster;
     this.masters = cluster.masters();
     this.volume = masters.volume().getVolume();
     long restoredNs = masters.read(Lineage::of).getRestoredNs();
     this.firstTerm = new Restoring(restoredNs, restoredNs).raised(0);
+  }
+
+  /** The files without a name that the reaper has not collected yet. */
+  static List<Attributes> deletedFiles(MasterNodes masters) {
+    Namespace namespace = new Namespace();
+    return masters.read(state ->
+        namespace.orphans(state, 0, Integer.MAX_VALUE, _ -> true).stream()
+            .map(inode -> namespace.attributes(state, inode))
+            .filter(Objects::nonNull)
+            .toList());
   }
 
   void check() {
@@ -68,7 +94,8 @@ final class AccountRecount {
     require(
         "the volume",
         masters.read(state -> new Namespace().charged(state, volume)).bytes(),
-        totalBytes);
+        totalBytes,
+        _ -> true);
     if (masters.read(state -> new Accounts(state, volume).areKept())) {
       masters
           .read(state -> new Accounts(state, volume).rows(0, Integer.MAX_VALUE))
@@ -121,13 +148,28 @@ final class AccountRecount {
     AccountRow row = masters.read(state -> new Accounts(state, volume).row(account));
     // A tag outlasts the limit of its directory, and then means nothing.
     if (!AccountIds.Kind.DIRECTORY.has(account) || row.getDirectory() != 0) {
-      require(AccountIds.kind(account) + " " + AccountIds.number(account), row.getBytes(), bytes);
+      require(
+          AccountIds.kind(account) + " " + AccountIds.number(account),
+          row.getBytes(),
+          bytes,
+          file -> AccountIds.of(file).all().contains(account));
     }
   }
 
-  private void require(String who, long chargedBytes, long foundBytes) {
+  private long uncollectedBytes(Predicate<Attributes> isCharged) {
+    List<Long> left = deletedFiles(masters).stream().map(Attributes::getInode).toList();
+    return deletedBefore.stream()
+        .filter(file -> file.getVolume() == volume && left.contains(file.getInode()))
+        .filter(isCharged)
+        .mapToLong(Convert::allocated)
+        .sum();
+  }
+
+  private void require(
+      String who, long chargedBytes, long foundBytes, Predicate<Attributes> isCharged) {
+    long excessMax = suspects.isEmpty() ? uncollectedBytes(isCharged) : 0;
     Check.that(
-        chargedBytes == foundBytes,
+        chargedBytes >= foundBytes && chargedBytes <= foundBytes + excessMax,
         "P50 after a restore, %s is charged %d bytes, and a recount finds %d: %s",
         who,
         chargedBytes,

@@ -16,6 +16,7 @@ import io.lockstep.simulation.run.Part;
 import io.lockstep.simulation.run.Run;
 import io.lockstep.simulation.work.SnapshotWatch;
 import io.lockstep.simulation.work.TreeImage;
+import io.lockstep.wire.message.Attributes;
 import io.lockstep.wire.message.ChangeVolume;
 import io.lockstep.wire.message.CloneRecord;
 import io.lockstep.wire.message.CloneSnapshot;
@@ -375,6 +376,7 @@ public final class Drills {
     masters.restore(backup.getAsLong(), new Restoring(0, cluster.time().nowNs()));
     cluster.await("the restored master", END_SECONDS, masters::isLeading);
     names.onRestored();
+    List<Attributes> deleted = AccountRecount.deletedFiles(masters);
     deleteUnfinishedClones();
     if (masters.volume().hasDeletion()) {
       Check.that(
@@ -393,7 +395,7 @@ public final class Drills {
     stage.rest();
     if (damaged.isEmpty()) {
       // The restore may have taken the count of a copy that the scrub has replaced since.
-      new AccountRecount(cluster).check();
+      new AccountRecount(cluster, deleted).check();
     }
     readVolume().requireFilesOf(before, "after a restore");
     names.verify();
