@@ -34,6 +34,8 @@ public final class SimDisk {
   public interface Observer {
     default void beforeChange(Path file) {}
 
+    default void beforeFree(Path file) {}
+
     default void beforeMove(Path from, Path to) {}
 
     default void beforeChange(byte[] row) {}

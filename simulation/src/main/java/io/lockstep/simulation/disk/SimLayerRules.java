@@ -66,6 +66,7 @@ public class SimLayerRules extends LayerRules {
     SimFileSystem system = (SimFileSystem) file.getFileSystem();
     system.disk().onOperation();
     if (system.node((SimPath) file) instanceof SimFile found) {
+      system.disk().tell(observer -> observer.beforeFree(file));
       ranges.forEach(found::spoil);
     }
   }

@@ -51,6 +51,9 @@ final class CopyWatch {
   /** The contents that members had when another one asked for them. */
   private final Map<ObjectKey, List<byte[]>> offered = new HashMap<>();
 
+  /** What copies held before a repair freed their unreadable last block, to write it anew (I16). */
+  private final Map<DiskCopy, List<byte[]>> freed = new HashMap<>();
+
   /** The copies that a pending mark has named since they were last complete and in step. */
   private final Set<Seat> absences = new HashSet<>();
 
@@ -161,6 +164,7 @@ final class CopyWatch {
     byte[] after = copy.bytes();
     List<byte[]> origins = new ArrayList<>(List.of(before));
     origins.addAll(offered.getOrDefault(copy.key(), List.of()));
+    origins.addAll(freed.getOrDefault(copy, List.of()));
     boolean mayBeQuarantined = copy.node().disk().hasRefusedFiles();
     if (!mayBeQuarantined && origins.stream().allMatch(origin -> after.length < origin.length)) {
       report(
@@ -311,6 +315,13 @@ final class CopyWatch {
     @Override
     public void beforeChange(Path file) {
       DiskCopy.inFile(node, file).ifPresent(this::beforeNewBytes);
+    }
+
+    @Override
+    public void beforeFree(Path file) {
+      DiskCopy.inFile(node, file)
+          .filter(copy -> !changing.containsKey(copy))
+          .ifPresent(copy -> freed.computeIfAbsent(copy, _ -> new ArrayList<>()).add(copy.bytes()));
     }
 
     @Override
