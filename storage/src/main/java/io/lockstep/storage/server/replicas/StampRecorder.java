@@ -138,8 +138,14 @@ public final class StampRecorder {
     if (stamp.getIndex() > heard.getIndex()) {
       heard = stamp;
     }
-    if (!storing && heard.getNumber() > stored.getLog().getNumber()) {
-      StoredStamp next = withReplicas(heard, epochs);
+    if (storing || heard.getNumber() < stored.getLog().getNumber()) {
+      return;
+    }
+    StoredStamp next = withReplicas(heard, epochs);
+    // A replica that has got in step since would seem rolled back until the next stamp (P31).
+    if (heard.getNumber() > stored.getLog().getNumber()
+        || next.getInStepMap().entrySet().stream()
+            .anyMatch(each -> each.getValue() > inStepAt(each.getKey()))) {
       storing = context.onIo(() -> store(next));
     }
   }
